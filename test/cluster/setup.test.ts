@@ -411,12 +411,21 @@ describe("a set-up on a cluster without an authorizer", { tags: "slow" }, () => 
   });
 });
 
-test("topics that exceed the cluster's partitions only together are rejected before the first change", { tags: "slow" }, async () => {
+test("changes that exceed a limit of the cluster only together are rejected before the first change", { tags: "slow" }, async () => {
   await using cluster = await BrokerCluster.start(1, { "node.memory.bytes": 128 * 2 ** 20 });
   const admin = cluster.ottla.admin();
   await admin.apply({ topics: ["old"] });
   const topics = ["old", "a", "b"].map((name) => ({ name, partitions: 3_000 }));
-  await expect(admin.planSetup({ topics })).rejects.toThrow("8999 partitions in total");
+  await expect(admin.planSetup({ topics })).rejects.toThrow("1 partitions and would need room for 9000");
+  const names = Array.from({ length: 5_001 }, (_, at) => `name-${at}`);
+  const few = names.slice(0, 2_001);
+  const setup: Setup = {
+    groups: Object.fromEntries(few.map((name) => [name, { "share.order": "key" }])),
+    quotas: few.map((user) => ({ user, limits: { producer_byte_rate: 1 } })),
+    users: { ann: { read: names } },
+  };
+  const problems = ["ACLs and would need room for 5001", "quotas and would need room for 2001", "groups with settings"];
+  await expect(admin.apply(setup)).rejects.toMatchObject({ problems: problems.map((text) => expect.stringContaining(text)) });
 });
 
 test("the first ACLs of an open cluster are added without locking out their author halfway", { tags: "slow" }, async () => {
@@ -425,43 +434,49 @@ test("the first ACLs of an open cluster are added without locking out their auth
   expect((await node.ottla.admin().apply({ users })).changes).toHaveLength(3);
 });
 
-test(
-  "a revoked permission on a group, a transactional id, a topic's settings or the cluster names its client",
-  { tags: "slow" },
-  async () => {
-    const kept = { read: ["orders"], write: ["orders"] };
-    const billing = {
-      ...kept,
-      groups: ["billing", "idle"],
-      transactionalIds: ["billing-*"],
-      alterConfigs: ["orders"],
-      cluster: ["alter"],
-    } as const;
-    await using cluster = await BrokerCluster.start(1, {}, { billing });
-    const admin = cluster.ottla.admin();
-    await admin.createTopic({ name: "orders" });
-    const { ca = "", passwords = {} } = cluster.logins ?? {};
-    const login = { user: "billing", password: passwords["billing"] ?? "", tls: { ca } };
-    await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "biller", ...login, logger: false });
-    await ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "segment.ms": "86400000" } }]);
-    await ottla.admin().setPasswords([{ name: "new", password: "a-long-password" }]);
-    await ottla.producer({ transactionalId: "billing-1" }).transaction(async (transaction) => {
-      await transaction.send("orders", { value: "tea" });
-    });
-    await using consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
-    await consumer[Symbol.asyncIterator]().next();
+test("a revoked permission on a topic, a group, a transactional id or the cluster names its client", { tags: "slow" }, async () => {
+  const kept = { read: ["orders"], write: ["orders"] };
+  const billing = {
+    ...kept,
+    groups: ["billing", "idle"],
+    transactionalIds: ["billing-*"],
+    alterConfigs: ["orders"],
+    describe: ["stock", "unused"],
+    cluster: ["alter"],
+  } as const;
+  await using cluster = await BrokerCluster.start(1, {}, { billing });
+  const admin = cluster.ottla.admin();
+  await admin.createTopic({ name: "orders" });
+  const { ca = "", passwords = {} } = cluster.logins ?? {};
+  const login = { user: "billing", password: passwords["billing"] ?? "", tls: { ca } };
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "biller", ...login, logger: false });
+  await ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "segment.ms": "86400000" } }]);
+  await admin.createTopic({ name: "stock" });
+  await ottla.admin().describeTopics(["stock"]);
+  await ottla.admin().setPasswords([{ name: "new", password: "a-long-password" }]);
+  await ottla.producer({ transactionalId: "billing-1" }).transaction(async (transaction) => {
+    await transaction.send("orders", { value: "tea" });
+  });
+  await using consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
+  await consumer[Symbol.asyncIterator]().next();
 
-    const { changes } = await admin.planSetup({ users: { billing: kept } });
-    const biller = [expect.stringContaining("biller at")];
-    expect(Object.fromEntries(changes.map(({ text, cutOff }) => [text.replace(/.*allow billing |'/g, ""), cutOff]))).toEqual({
-      "read group:billing": biller,
-      "read group:idle": undefined,
-      "write transactional-id:billing-*": biller,
-      "alter-configs topic:orders": biller,
-      "alter cluster": biller,
-    });
-  },
-);
+  const { changes } = await admin.planSetup({ users: { billing: kept } });
+  const biller = [expect.stringContaining("biller at")];
+  expect(Object.fromEntries(changes.map(({ text, cutOff }) => [text.replace(/.*allow billing |'/g, ""), cutOff]))).toEqual({
+    "read group:billing": biller,
+    "read group:idle": undefined,
+    "write transactional-id:billing-*": biller,
+    "alter-configs topic:orders": biller,
+    "alter cluster": biller,
+    "describe topic:stock": [expect.stringContaining("stock: observer biller at")],
+    "describe topic:unused": undefined,
+  });
+  await using overKafka = new Ottla({ bootstrap: cluster.kafkaBootstrap, ...login, logger: false });
+  const { changes: onTopics } = await overKafka.admin().planSetup({ users: { billing: { ...billing, read: [], write: [] } } });
+  expect(onTopics.flatMap(({ cutOff = [] }) => cutOff)).toEqual(
+    expect.arrayContaining(["reader", "writer"].map((role) => expect.stringContaining(`orders: ${role} biller at`))),
+  );
+});
 
 test("where everybody may use what has no rule, the first and the last rule need a confirmation", { tags: "slow" }, async () => {
   await using cluster = await BrokerCluster.start(1, { "allow.everyone.if.no.acl.found": true }, { ann: {} });

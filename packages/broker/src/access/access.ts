@@ -20,6 +20,7 @@ import {
   type ResourceType,
   resourceTypes,
   WILDCARD,
+  WILDCARD_PRINCIPAL,
 } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import { isBroker } from "../authentication/identity.ts";
@@ -27,6 +28,7 @@ import { hostOf, type RequestContext } from "../operations/context.ts";
 import { ClientWarnings } from "../client-warnings.ts";
 import { hostExceptionNote, explainVerdict } from "./explain.ts";
 import { DecisionCache } from "./decision-cache.ts";
+import { PermissionUses } from "./permission-uses.ts";
 
 export type { AccessOperation, ResourceType };
 
@@ -71,18 +73,20 @@ export class Access {
   readonly #denialLog: ClientWarnings;
   readonly #onDenied: AccessOptions["onDenied"];
   readonly #cache = new DecisionCache();
+  readonly #uses: PermissionUses;
 
   constructor({ config, image, clock, logger, onDenied }: AccessOptions) {
     this.#onDenied = onDenied;
     this.hasAuthorizer = config.authorizerClassName !== "";
     this.#policy = accessPolicy(config);
     this.#image = image;
+    this.#uses = new PermissionUses(clock);
     this.#denialLog = new ClientWarnings(clock, logger, DENIAL_LOG_INTERVAL_MS);
   }
 
   /** Whether the client may do this operation on this resource. A denial is logged. */
   allows(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
-    if (this.wouldAllow(context, operation, type, name)) return true;
+    if (this.allowsQuietly(context, operation, type, name)) return true;
     const question = accessQuestionOf(context, operation, type, name);
     const { principal, host } = question;
     // The first argument is the key by which repeated warnings are suppressed.
@@ -97,6 +101,38 @@ export class Access {
    * Like {@link allows}, but does not log a denial. For checks in which a denial does not fail the request: a listing just omits the
    * resource, or another right is sufficient.
    */
+  allowsQuietly(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
+    const isAllowed = this.wouldAllow(context, operation, type, name);
+    if (isAllowed && this.hasAuthorizer && !isBroker(context.principal)) this.#uses.record(context, operation, type, name);
+    return isAllowed;
+  }
+
+  /** The permissions that these principals have used at this broker, on the resources that the caller may describe. */
+  describeUses(caller: RequestingClient, principals: readonly string[]): Pick<pb.DescribeAclsAnswer, "uses" | "hasAllUses"> {
+    const wanted = new Set(principals);
+    const found: pb.PermissionUse[] = [];
+    let hasAllUses = !this.#uses.hasForgotten;
+    for (const { client, clientId, host, uses } of this.#uses.all()) {
+      const [principal = ANONYMOUS] = this.namesInRules({ ...client, peer: host });
+      if (!wanted.has(principal) && !wanted.has(WILDCARD_PRINCIPAL)) continue;
+      hasAllUses &&= uses.isComplete;
+      for (const [type, byOperation] of uses.lastMs)
+        for (const [operation, byName] of byOperation)
+          for (const [resource, lastMs] of byName) {
+            const permission = {
+              ...accessQuestionOf({ principal, peer: host }, operation, type, resource),
+              host,
+              prefixed: false,
+              deny: false,
+            };
+            if (this.wouldAllow(caller, "describe", type, resource)) found.push({ permission, clientId, lastMs: Math.floor(lastMs) });
+            else hasAllUses = false;
+          }
+    }
+    return { uses: found, hasAllUses };
+  }
+
+  /** Like {@link allowsQuietly}, but does not count as a use of the permission. */
   wouldAllow(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): boolean {
     if (!this.hasAuthorizer || isBroker(context.principal)) return true;
     const { acls } = this.#image;

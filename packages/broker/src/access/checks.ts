@@ -83,7 +83,7 @@ export function mayList<N extends Requirement>(
 ): boolean {
   if (!access.hasAuthorizer) return true;
   const right: AccessOperation | undefined = needed[type];
-  return right === undefined || hasSubstituteRight(access, context, needed) || access.wouldAllow(context, right, type, name);
+  return right === undefined || hasSubstituteRight(access, context, needed) || access.allowsQuietly(context, right, type, name);
 }
 
 /** The rights of an operation that names topics. */
@@ -157,5 +157,5 @@ export async function runForAuthorized<T, R>(
  * {@link Requirement.clusterAlternative}.
  */
 function hasSubstituteRight(access: AccessComponents["access"], context: RequestingClient, { clusterAlternative }: Requirement): boolean {
-  return clusterAlternative !== undefined && access.wouldAllow(context, clusterAlternative, "cluster", CLUSTER_RESOURCE);
+  return clusterAlternative !== undefined && access.allowsQuietly(context, clusterAlternative, "cluster", CLUSTER_RESOURCE);
 }

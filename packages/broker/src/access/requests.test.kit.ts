@@ -439,7 +439,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     describeQuorum: [{}],
     createAcls: [{ acls: [], force: false, withIneffective: false }],
     deleteAcls: [{ filters: [], force: false, validateOnly: true }],
-    describeAcls: [{ filter: undefined }],
+    describeAcls: [{ filter: undefined, usesOf: [] }],
     explainAccess: [{ principal: "User:alice", host: "", operation: 3, resourceType: 2, resource: name }],
     alterUsers: [{ changes: [] }],
     describeUsers: [{ users: [] }],

@@ -315,7 +315,7 @@ export class StandInController {
       case "describeQuorum":
         return {
           case: "describeQuorum",
-          value: { leaderId: 1, term: 1, commitIndex: this.#index, firstIndex: 1, members: [], laggingIds: [], nearLimits: [] },
+          value: { leaderId: 1, term: 1, commitIndex: this.#index, firstIndex: 1, members: [], laggingIds: [], nearLimits: [], limits: [] },
         };
       case "shutdown":
         return { case: "shutdown", value: {} };

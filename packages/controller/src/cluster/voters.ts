@@ -40,6 +40,6 @@ export function describeQuorum({ quorum, entry, config, shareMembers }: Context)
   const { nodeId, term, commitIndex, firstIndex } = quorum;
   const members = quorum.members();
   const laggingIds = members.map((member) => member.nodeId).filter((id) => quorum.lagging.has(id));
-  const near = nearLimits(boundUsages(entry.state, shareMembers, config), nodeId);
-  return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds, nearLimits: near };
+  const limits = boundUsages(entry.state, shareMembers, config);
+  return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds, nearLimits: nearLimits(limits, nodeId), limits };
 }

@@ -17,10 +17,14 @@ const matchAll: pb.AclFilter = {
 
 export function describeAcls(
   { access, config, image }: Components<"access" | "config" | "image">,
-  _: RequestContext,
-  { filter }: pb.DescribeAclsCall,
+  context: RequestContext,
+  { filter, usesOf }: pb.DescribeAclsCall,
 ): pb.DescribeAclsAnswer {
-  return { enabled: access.hasAuthorizer, superUsers: [...config.superUsers], acls: image.acls.matching(filter ?? matchAll) };
+  const found =
+    usesOf.length > 0
+      ? { acls: [], ...access.describeUses(context, usesOf) }
+      : { acls: image.acls.matching(filter ?? matchAll), uses: [], hasAllUses: false };
+  return { enabled: access.hasAuthorizer, superUsers: [...config.superUsers], ...found };
 }
 
 /** Explains whether the ACLs allow an operation, and why. An empty `principal` stands for the calling client. */

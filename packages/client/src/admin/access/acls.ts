@@ -22,7 +22,7 @@ const operationNames = new Map(
 const typeNames = new Map(Object.entries(resourceTypes).map(([name, number]): [number, ResourceType] => [number, name as ResourceType]));
 
 export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: CallLimits): Promise<AclDescription> {
-  const call = { case: "describeAcls", value: { filter: filterOf(filter) } } as const;
+  const call = { case: "describeAcls", value: { filter: filterOf(filter), usesOf: [] as string[] } } as const;
   const { enabled, superUsers, acls } = await cluster.call("describeAcls", call, limits);
   return { enabled, superUsers, acls: acls.map(fromWire) };
 }
@@ -95,7 +95,7 @@ export function toWire({ principal, operation, resourceType, resource, prefixed 
 }
 
 /** @throws ProtocolError UNSUPPORTED_VERSION for a rule that a newer version has written */
-function fromWire({ operation, resourceType, ...acl }: pb.Acl): Required<Acl> {
+export function fromWire({ operation, resourceType, ...acl }: pb.Acl): Required<Acl> {
   const [operationName, typeName] = [operationNames.get(operation), typeNames.get(resourceType)];
   if (operationName === undefined || typeName === undefined)
     throw new ProtocolError(

@@ -8,6 +8,7 @@ import { type ApplyOptions, type Setup, type SetupChange, SetupError, type Setup
 import { checkShape, rejectRepeated } from "./check-shape.ts";
 import { planDefaults } from "./defaults.ts";
 import { planGroups } from "./groups.ts";
+import { checkLimits } from "./limits.ts";
 import { isRace, type Planning, type SetupClient } from "./planning.ts";
 import { planQuotas } from "./quotas.ts";
 import { planSchemas } from "./schemas.ts";
@@ -67,6 +68,7 @@ async function compare(
   await planGroups(planning, setup);
   await planQuotas(planning, setup.quotas ?? []);
   await planUsers(planning, setup, topics);
+  await checkLimits(planning);
   const changes = planning.steps.flatMap((step) => step.changes);
   if (planning.problems.length > 0) throw new SetupError("refused", planning.problems, changes);
   return { ...planning, plan: { cluster: id, changes, skipped: planning.skipped, warnings: planning.warnings } };

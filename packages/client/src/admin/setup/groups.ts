@@ -36,7 +36,9 @@ export async function planGroups(planning: Planning, { groups, partial }: Setup)
     const set = Object.fromEntries(different);
     await validate(planning, admin.alterGroupConfigs(group, set, { ...call, validateOnly: true }));
     const text = `Change group "${group}": ${describeSettingChanges(different, (name) => describeSetting(name, own.get(name)))}`;
-    steps.push({ changes: [{ kind: "group", name: group, text, risk: null }], run: () => admin.alterGroupConfigs(group, set, call) });
+    const keepsAny = [...new Map([...own, ...different]).values()].some((value) => value !== null);
+    const adds = { group_settings: Number(keepsAny) - Number(own.size > 0) };
+    steps.push({ changes: [{ kind: "group", name: group, text, risk: null }], adds, run: () => admin.alterGroupConfigs(group, set, call) });
   }
 }
 

@@ -5,6 +5,7 @@ import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 import type { SetupChange } from "./api.ts";
+import type { Growth } from "./limits.ts";
 
 /** What a set-up needs of the client's options. */
 export interface SetupClient {
@@ -19,7 +20,7 @@ export interface Planning extends SetupClient {
   readonly clusterId: string;
   readonly call: CallOptions;
   /** Each step makes its changes with one request. */
-  readonly steps: { readonly changes: readonly SetupChange[]; run(): Promise<unknown> }[];
+  readonly steps: { readonly changes: readonly SetupChange[]; readonly adds?: Growth; run(): Promise<unknown> }[];
   readonly problems: string[];
   /** The changes that the caller may not make. Somebody who may only read can still compare. */
   readonly denied: string[];

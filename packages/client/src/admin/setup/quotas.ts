@@ -23,6 +23,10 @@ export async function planQuotas(planning: Planning, given: readonly QuotaSetup[
     const shown = (kind: string, limit: number | null): string => readableValue(kind, String(limit ?? "unlimited"));
     const parts = different.map(([kind, limit]) => `${kind} to ${shown(kind, limit)} (was ${shown(kind, present(kind))})`);
     const text = `Change the quota of ${name}: set ${parts.join(", ")}`;
-    planning.steps.push({ changes: [{ kind: "quota", name, text, risk: null }], run: () => admin.alterQuotas(change, call) });
+    const keepsAny = [...new Map<string, number | null>([...(existing.get(name) ?? []), ...different]).values()].some(
+      (limit) => limit !== null,
+    );
+    const adds = { quotas: Number(keepsAny) - Number(existing.has(name)) };
+    planning.steps.push({ changes: [{ kind: "quota", name, text, risk: null }], adds, run: () => admin.alterQuotas(change, call) });
   }
 }

@@ -13,8 +13,6 @@ import { type Planning, validate } from "./planning.ts";
 import { describeSetting, describeSettingChanges, isSameValue, type PlainSetting, plainSettings, readableValue } from "./values.ts";
 
 const TOPICS_PER_REQUEST = 100;
-/** Kafka and Ottla reject a request for more. */
-const PARTITIONS_PER_REQUEST = 10_000;
 export const TIERING = "remote.storage.enable";
 
 export async function planTopics(planning: Planning, topics: readonly TopicSetup[]): Promise<void> {
@@ -32,8 +30,7 @@ export async function planTopics(planning: Planning, topics: readonly TopicSetup
       problems.push(
         `The topics ${alike.map(({ name }) => `"${name}"`).join(" and ")} differ only in '.' and '_', so only one of them can exist`,
       );
-  const growths: Growth[] = [];
-  for (const some of splitBySize(missing, TOPICS_PER_REQUEST, () => 1)) growths.push(...(await planCreation(planning, some)));
+  for (const some of splitBySize(missing, TOPICS_PER_REQUEST, () => 1)) await planCreation(planning, some);
   for (const topic of topics) {
     const present = existing.get(topic.name);
     if (present === undefined) continue;
@@ -43,27 +40,9 @@ export async function planTopics(planning: Planning, topics: readonly TopicSetup
         `Topic "${topic.name}" has replication factor ${factor}, not ${topic.replicationFactor}. A set-up moves no replicas: correct it, or use \`ottla topic alter\` first`,
       );
     // The partitions come first, because their dry run goes by the present settings: a compacted topic rejects more partitions.
-    growths.push(...(await planPartitions(planning, present, topic.partitions ?? present.partitions.length)));
+    await planPartitions(planning, present, topic.partitions ?? present.partitions.length);
     await planSettings(planning, topic, entries.get(topic.name) ?? []);
   }
-  if (cluster.isOttla) await checkTotal(planning, growths);
-}
-
-/** New partitions of one topic, which the cluster would accept. */
-interface Growth {
-  readonly count: number;
-  /** A dry run with another number of new partitions. */
-  tryWith(count: number): Promise<unknown>;
-}
-
-/** The cluster limits the sum of all partitions, and each dry run has counted only its own. So one more dry run asks for them all. */
-async function checkTotal(planning: Planning, growths: readonly Growth[]): Promise<void> {
-  const [first, second] = growths;
-  if (first === undefined || second === undefined) return;
-  const total = growths.reduce((sum, { count }) => sum + count, 0);
-  const problems: string[] = [];
-  await validate({ ...planning, problems }, first.tryWith(Math.min(total, PARTITIONS_PER_REQUEST)));
-  planning.problems.push(...problems.map((problem) => `The set-up adds ${total} partitions in total, which is too many. ${problem}`));
 }
 
 /** A list of all topics leaves out those that the caller may not describe. Only a request by name tells them from missing ones. */
@@ -109,25 +88,21 @@ function settingsOf({ name, configs }: TopicSetup): PlainSetting[] {
   return plainSettings(`topic "${name}"`, configs);
 }
 
-async function planCreation(planning: Planning, missing: readonly TopicSetup[]): Promise<Growth[]> {
+async function planCreation(planning: Planning, missing: readonly TopicSetup[]): Promise<void> {
   const { admin, call } = planning;
   const topics = missing.map((topic) => {
     const { key: _key, value: _value, tombstones: _tombstones, ...layout } = topic;
     return { ...layout, configs: Object.fromEntries(settingsOf(topic).filter((entry): entry is [string, string] => entry[1] !== null)) };
   });
-  const dryRun = { ...call, validateOnly: true };
-  const tried = admin.createTopics(topics, dryRun);
+  const tried = admin.createTopics(topics, { ...call, validateOnly: true });
   const accepted = (await validate(planning, tried)) ? await tried : [];
   const changes = topics.map(({ name, configs, ...layout }): SetupChange => {
     const given = Object.entries({ ...layout, ...configs }).filter(([, value]) => value !== undefined);
     const details = given.map(([key, value]) => `${key}=${readableValue(key, String(value))}`).join(", ");
     return { kind: "topic", name, text: `Create topic "${name}"${details && ` with ${details}`}`, risk: null };
   });
-  planning.steps.push({ changes, run: () => admin.createTopics(topics, call) });
-  return accepted.map(({ name, partitions: count }) => ({
-    count,
-    tryWith: (partitions) => admin.createTopic({ name, partitions, replicationFactor: 1 }, dryRun),
-  }));
+  const adds = { partitions: accepted.reduce((sum, { partitions }) => sum + partitions, 0) };
+  planning.steps.push({ changes, adds, run: () => admin.createTopics(topics, call) });
 }
 
 async function planSettings(planning: Planning, topic: TopicSetup, entries: readonly ConfigEntry[]): Promise<void> {
@@ -167,19 +142,19 @@ function needsOwnValue({ clusterId }: Planning, { name, source, readOnly }: Conf
   return source !== "topic" && source !== "unknown" && !readOnly;
 }
 
-async function planPartitions(planning: Planning, { name, id, partitions }: TopicDescription, total: number): Promise<Growth[]> {
+async function planPartitions(planning: Planning, { name, id, partitions }: TopicDescription, total: number): Promise<void> {
   const { admin, call } = planning;
   if (total < partitions.length)
     planning.problems.push(
       `Topic "${name}" has ${partitions.length} partitions, and cannot go down to ${total} without being deleted. Correct the set-up, or use a new topic`,
     );
-  if (total <= partitions.length) return [];
+  if (total <= partitions.length) return;
   const risks = (await isEmpty(planning, name, partitions))
     ? []
     : [`With more partitions, keys of topic ${name} move to other partitions, so their new records may be read before their older ones.`];
   let force = false;
-  const add = (validateOnly: boolean, to = total): Promise<void> =>
-    admin.createPartitions(name, to, { ...call, validateOnly, force, ifTopicId: id });
+  const add = (validateOnly: boolean): Promise<void> =>
+    admin.createPartitions(name, total, { ...call, validateOnly, force, ifTopicId: id });
   // Ottla objects if the topic is compacted or has ordered jobs. The confirmation then covers its reason.
   const check = add(true).catch((error: unknown) => {
     if (!(error instanceof ProtocolError) || error.error !== "POLICY_VIOLATION") throw error;
@@ -189,8 +164,8 @@ async function planPartitions(planning: Planning, { name, id, partitions }: Topi
   });
   const isValid = await validate(planning, check);
   const text = `Raise the partitions of topic "${name}" from ${partitions.length} to ${total}`;
-  planning.steps.push({ changes: [{ kind: "partitions", name, text, risk: risks.join(" ") || null }], run: () => add(false) });
-  return isValid ? [{ count: total - partitions.length, tryWith: (count) => add(true, partitions.length + count) }] : [];
+  const adds = { partitions: isValid ? total - partitions.length : 0 };
+  planning.steps.push({ changes: [{ kind: "partitions", name, text, risk: risks.join(" ") || null }], adds, run: () => add(false) });
 }
 
 async function isEmpty({ admin, call }: Planning, topic: string, partitions: TopicDescription["partitions"]): Promise<boolean> {

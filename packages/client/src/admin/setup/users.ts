@@ -66,7 +66,12 @@ export async function planUsers(planning: Planning, { users, partial }: Setup, t
     ...(cutOff?.has(acl) && { cutOff: cutOff.get(acl) ?? [] }),
   });
   // New rules come first, so that a user whose right is replaced is never without one.
-  if (added.length > 0) steps.push({ changes: added.map((acl) => changeOf(acl, true)), run: () => admin.createAcls(added, call) });
+  if (added.length > 0)
+    steps.push({
+      changes: added.map((acl) => changeOf(acl, true)),
+      adds: { acls: added.length },
+      run: () => admin.createAcls(added, call),
+    });
   if (removed.length > 0) steps.push({ changes: removed.map((acl) => changeOf(acl, false)), run: () => admin.deleteAcls(removed, call) });
 }
 

@@ -2409,7 +2409,8 @@ export const DescribeConfigsCall: MessageType<DescribeConfigsCall> = messageType
 
 export interface ConfigResource {
   type: ResourceType;
-  /** The name of a topic or a group, or a node id; for brokers "" means the cluster-wide defaults. */
+  /** The name of a topic or a group, or a node id; for brokers "" means the cluster-wide defaults.
+   * If a group with the name "" is the only resource to describe, it stands for all groups that an administrator has configured. */
   name: string;
   /** Empty: all. */
   keys: string[];
@@ -6944,9 +6945,11 @@ export interface DescribeQuorumAnswer {
   laggingIds: number[];
   /** The limits of the cluster that are used to 80 % or more. */
   nearLimits: NearLimit[];
+  /** All limits of the cluster. */
+  limits: LimitUsage[];
 }
 export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageType<DescribeQuorumAnswer>({
-  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [], laggingIds: [], nearLimits: [] }),
+  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [], laggingIds: [], nearLimits: [], limits: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeQuorumAnswer");
@@ -6975,12 +6978,16 @@ export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageTy
         case 58:
           r.push(m.nearLimits, r.message(NearLimit, "DescribeQuorumAnswer.nearLimits"), "DescribeQuorumAnswer.nearLimits");
           break;
+        case 66:
+          r.push(m.limits, r.message(LimitUsage, "DescribeQuorumAnswer.limits"), "DescribeQuorumAnswer.limits");
+          break;
         default:
           r.skip(tag, "DescribeQuorumAnswer");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.limits, LimitUsage, 66, "DescribeQuorumAnswer.limits");
     w.messages(m.nearLimits, NearLimit, 58, "DescribeQuorumAnswer.nearLimits");
     w.packed(m.laggingIds, (packed, value, item) => packed.int32(value, item), 50, "DescribeQuorumAnswer.laggingIds");
     w.messages(m.members, QuorumMember, 42, "DescribeQuorumAnswer.members");
@@ -6988,6 +6995,39 @@ export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageTy
     if (m.commitIndex !== 0) w.uint64(m.commitIndex, "DescribeQuorumAnswer.commitIndex").tag(24);
     if (m.term !== 0) w.uint32(m.term, "DescribeQuorumAnswer.term").tag(16);
     if (m.leaderId !== 0) w.sint32(m.leaderId, "DescribeQuorumAnswer.leaderId").tag(8);
+  },
+});
+
+export interface LimitUsage {
+  /** Such as "acls". */
+  name: string;
+  used: number;
+  limit: number;
+}
+export const LimitUsage: MessageType<LimitUsage> = messageType<LimitUsage>({
+  empty: () => ({ name: "", used: 0, limit: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("LimitUsage");
+      switch (tag) {
+        case 10:
+          m.name = r.string("LimitUsage.name");
+          break;
+        case 16:
+          m.used = r.uint64("LimitUsage.used");
+          break;
+        case 24:
+          m.limit = r.uint64("LimitUsage.limit");
+          break;
+        default:
+          r.skip(tag, "LimitUsage");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.limit !== 0) w.uint64(m.limit, "LimitUsage.limit").tag(24);
+    if (m.used !== 0) w.uint64(m.used, "LimitUsage.used").tag(16);
+    if (m.name !== "") w.string(m.name).tag(10);
   },
 });
 
@@ -7334,9 +7374,11 @@ export const DeletedAcls: MessageType<DeletedAcls> = messageType<DeletedAcls>({
 
 export interface DescribeAclsCall {
   filter: AclFilter | undefined;
+  /** Asks for the permissions that these principals have used at the answering broker, instead of the rules. "User:*" stands for all. */
+  usesOf: string[];
 }
 export const DescribeAclsCall: MessageType<DescribeAclsCall> = messageType<DescribeAclsCall>({
-  empty: () => ({ filter: undefined }),
+  empty: () => ({ filter: undefined, usesOf: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeAclsCall");
@@ -7344,12 +7386,16 @@ export const DescribeAclsCall: MessageType<DescribeAclsCall> = messageType<Descr
         case 10:
           m.filter = r.message(AclFilter, "DescribeAclsCall.filter");
           break;
+        case 18:
+          r.push(m.usesOf, r.string("DescribeAclsCall.usesOf"), "DescribeAclsCall.usesOf");
+          break;
         default:
           r.skip(tag, "DescribeAclsCall");
       }
     }
   },
   write: (w, m) => {
+    w.strings(m.usesOf, 18);
     if (m.filter !== undefined) w.message(m.filter, AclFilter, "DescribeAclsCall.filter").tag(10);
   },
 });
@@ -7359,9 +7405,12 @@ export interface DescribeAclsAnswer {
   enabled: boolean;
   superUsers: string[];
   acls: Acl[];
+  uses: PermissionUse[];
+  /** False if the broker has forgotten uses since its start, or the caller may not describe the resources of some. */
+  hasAllUses: boolean;
 }
 export const DescribeAclsAnswer: MessageType<DescribeAclsAnswer> = messageType<DescribeAclsAnswer>({
-  empty: () => ({ enabled: false, superUsers: [], acls: [] }),
+  empty: () => ({ enabled: false, superUsers: [], acls: [], uses: [], hasAllUses: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeAclsAnswer");
@@ -7375,15 +7424,56 @@ export const DescribeAclsAnswer: MessageType<DescribeAclsAnswer> = messageType<D
         case 26:
           r.push(m.acls, r.message(Acl, "DescribeAclsAnswer.acls"), "DescribeAclsAnswer.acls");
           break;
+        case 34:
+          r.push(m.uses, r.message(PermissionUse, "DescribeAclsAnswer.uses"), "DescribeAclsAnswer.uses");
+          break;
+        case 40:
+          m.hasAllUses = r.bool("DescribeAclsAnswer.hasAllUses");
+          break;
         default:
           r.skip(tag, "DescribeAclsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.hasAllUses) w.bool(m.hasAllUses).tag(40);
+    w.messages(m.uses, PermissionUse, 34, "DescribeAclsAnswer.uses");
     w.messages(m.acls, Acl, 26, "DescribeAclsAnswer.acls");
     w.strings(m.superUsers, 18);
     if (m.enabled) w.bool(m.enabled).tag(8);
+  },
+});
+
+export interface PermissionUse {
+  /** With the client's principal and host, and the one operation and resource that it has used. */
+  permission: Acl | undefined;
+  clientId: string;
+  lastMs: number;
+}
+export const PermissionUse: MessageType<PermissionUse> = messageType<PermissionUse>({
+  empty: () => ({ permission: undefined, clientId: "", lastMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("PermissionUse");
+      switch (tag) {
+        case 10:
+          m.permission = r.message(Acl, "PermissionUse.permission");
+          break;
+        case 18:
+          m.clientId = r.string("PermissionUse.clientId");
+          break;
+        case 24:
+          m.lastMs = r.uint64("PermissionUse.lastMs");
+          break;
+        default:
+          r.skip(tag, "PermissionUse");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.lastMs !== 0) w.uint64(m.lastMs, "PermissionUse.lastMs").tag(24);
+    if (m.clientId !== "") w.string(m.clientId).tag(18);
+    if (m.permission !== undefined) w.message(m.permission, Acl, "PermissionUse.permission").tag(10);
   },
 });
 

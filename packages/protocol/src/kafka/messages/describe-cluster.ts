@@ -5,10 +5,11 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 
 /**
  * The calls of client.proto that Ottla's client may send inside a DescribeCluster request. They only read, and return the facts for the
- * cluster's verdict that Kafka's responses have no fields for, such as damaged records; a topic's clients; a group's lag; and who
+ * cluster's verdict that Kafka's responses have no fields for, such as damaged records; the clients of a topic or ACL; a group's lag; and who
  * changed what.
  */
 export const NATIVE_CALLS: ReadonlySet<string> = new Set([
+  "describeAcls",
   "describeBackup",
   "describeBalance",
   "describeChanges",

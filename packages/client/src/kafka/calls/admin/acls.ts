@@ -16,9 +16,9 @@ export async function describeAcls(attempt: KafkaAttempt, { filter }: pb.Describ
     errorMessage: message,
     acls,
   } = await matching(attempt, filter ?? pb.AclFilter.create({ patternType: patternTypes.any }));
-  if (errorName(errorCode) === "SECURITY_DISABLED") return { enabled: false, superUsers: [], acls: [] };
+  if (errorName(errorCode) === "SECURITY_DISABLED") return { enabled: false, superUsers: [], acls: [], uses: [], hasAllUses: false };
   attempt.check(errorCode, "Cannot describe ACLs", { message });
-  return { enabled: true, superUsers: [], acls };
+  return { enabled: true, superUsers: [], acls, uses: [], hasAllUses: false };
 }
 
 export async function createAcls(attempt: KafkaAttempt, { acls }: pb.CreateAclsCall): Promise<pb.CreateAclsAnswer> {

@@ -94,6 +94,7 @@ export async function describeQuorum(attempt: KafkaAttempt): Promise<pb.Describe
     firstIndex: -1,
     members,
     laggingIds: [],
+    limits: [],
     nearLimits: [],
   };
 }

@@ -18,7 +18,10 @@ export const describeAcls = defineApi({
   async handle(broker, { version, context, body }) {
     try {
       requireAuthorizer(broker);
-      const { acls } = broker.operations.call("describeAcls", withTimeout(broker.components, context), { filter: filterOf(body) });
+      const { acls } = broker.operations.call("describeAcls", withTimeout(broker.components, context), {
+        filter: filterOf(body),
+        usesOf: [],
+      });
       return { ...noError, resources: groupByResource(acls) };
     } catch (error) {
       return { ...new ResponseErrors(broker, kafka.apis.describeAcls, version).fromCaught(error), resources: [] };
