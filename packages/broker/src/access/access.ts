@@ -80,7 +80,7 @@ export class Access {
     this.hasAuthorizer = config.authorizerClassName !== "";
     this.#policy = accessPolicy(config);
     this.#image = image;
-    this.#uses = new PermissionUses(clock);
+    this.#uses = new PermissionUses(clock, hostOf);
     this.#denialLog = new ClientWarnings(clock, logger, DENIAL_LOG_INTERVAL_MS);
   }
 

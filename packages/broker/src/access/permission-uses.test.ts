@@ -10,7 +10,7 @@ const clientWith = (clientId: string): { principal: string; peer: string; client
 });
 
 test("clients with random ids push out each other, but not a client that stays active", () => {
-  const uses = new PermissionUses(clock);
+  const uses = new PermissionUses(clock, String);
   for (let at = 0; at < 15_000; at++) for (const id of ["steady", `random-${at}`]) uses.record(clientWith(id), "read", "topic", "orders");
   const ids = Array.from(uses.all(), ({ clientId }) => clientId);
   expect(ids).toHaveLength(10_000);
@@ -19,7 +19,7 @@ test("clients with random ids push out each other, but not a client that stays a
 });
 
 test("a client that lists very many topics pushes out no other", () => {
-  const uses = new PermissionUses(clock);
+  const uses = new PermissionUses(clock, String);
   uses.record(clientWith("shop"), "write", "topic", "orders");
   for (let at = 0; at < 30_000; at++) uses.record(clientWith("exporter"), "describe", "topic", `topic-${at}`);
   expect([...uses.all()]).toMatchObject([{ uses: { isComplete: true } }, { uses: { isComplete: false } }]);

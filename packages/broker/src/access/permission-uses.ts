@@ -1,6 +1,5 @@
 import type { Clock } from "@ottla/host";
 import type { AccessOperation, ResourceType } from "@ottla/protocol";
-import { hostOf } from "../operations/context.ts";
 import type { RequestingClient } from "./access.ts";
 
 /** Limit on the clients and their uses together. The clients that have been idle longest are forgotten first. */
@@ -28,6 +27,7 @@ export interface UsesOfClient {
 /** Remembers which client has used which permission since the broker started, so that an administrator can see whom a revocation hits. */
 export class PermissionUses {
   readonly #clock: Clock;
+  readonly #hostOf: (peer: string) => string;
   /** By the client's {@link Identity} as JSON, with the most recent client last. */
   readonly #clients = new Map<string, ClientUses>();
   #entries = 0;
@@ -35,8 +35,9 @@ export class PermissionUses {
   /** A request may name thousands of topics, and then needs its client's key only once. */
   #latest: (Omit<RequestingClient, "attempt"> & { readonly uses: ClientUses }) | null = null;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, hostOf: (peer: string) => string) {
     this.#clock = clock;
+    this.#hostOf = hostOf;
   }
 
   get hasForgotten(): boolean {
@@ -63,7 +64,7 @@ export class PermissionUses {
   #usesOf({ principal, kafkaPrincipal, clientId = "", peer }: RequestingClient): ClientUses {
     const latest = this.#latest;
     if (latest?.peer === peer && latest.principal === principal && latest.clientId === clientId) return latest.uses;
-    const key = JSON.stringify([principal, kafkaPrincipal ?? null, clientId.slice(0, NAME_MAX), hostOf(peer)] satisfies Identity);
+    const key = JSON.stringify([principal, kafkaPrincipal ?? null, clientId.slice(0, NAME_MAX), this.#hostOf(peer)] satisfies Identity);
     const uses = this.#clients.get(key) ?? { lastMs: new Map(), entries: 0, isComplete: true };
     this.#clients.delete(key);
     this.#clients.set(key, uses);
