@@ -7,10 +7,11 @@ import { clicksAt, type StoredTopics, timedProgram } from "./timed-program.ts";
 
 const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 
-// Each file is what `write-topics.ts` has let one commit write, and never changes. The windows of bob were still open only in format 3.
+// Each file is what `write-topics.ts` has let one commit write, and never changes. The windows of bob are still open from format 3 on.
 test.for([
   { format: 2, commit: "75b6517", clicksOfBob: 1 },
   { format: 3, commit: "9b02e498", clicksOfBob: 2 },
+  { format: 4, commit: "710f6945", clicksOfBob: 2 },
 ])(
   "an application continues on the topics of commit $commit, and emits each window once and whole",
   { tags: "slow" },
