@@ -27,6 +27,22 @@ test("a member under Kafka's consumer protocol renews the offset of a quiet part
   expect((await stored(kafka)).commitTimeMs).toBeGreaterThan(beforeMs);
 });
 
+test.each(["classic", "consumer"] as const)(
+  "a short job under the %s protocol renews its offset in the topic of sent-back dead letters",
+  async (groupProtocol) => {
+    await using kafka = await ImitatedKafka.start("kafka-4");
+    hideOttla(kafka);
+    const topic = await kafka.createTopic();
+    const admin = kafka.cluster.ottla.admin();
+    const { name } = await admin.createTopic({ name: `ottla-sent-back.${group}.${topic}`, partitions: 1 });
+    await admin.commitGroupOffsets(group, [{ topic: name, partition: 0, offset: 0 }]);
+    const beforeMs = (await stored(kafka)).commitTimeMs;
+    const consumer = kafka.client.consumer({ group, topics: [topic], groupProtocol, until: "end" });
+    await consumer.run({ deadLetterTopic: "failed", eachRecord() {} });
+    expect((await stored(kafka)).commitTimeMs).toBeGreaterThan(beforeMs);
+  },
+);
+
 test.each(["kafka-3.6", "kafka-3.9", "kafka-4"] as const)(
   "on %s, runExactlyOnce renews a quiet partition's offset in a transaction",
   async (imitate) => {

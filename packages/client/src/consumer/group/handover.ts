@@ -93,6 +93,8 @@ export class Handover {
    * @returns the topics that have them now */
   async readSentBack(originals: () => readonly string[]): Promise<string[]> {
     await this.#sentBack.start(originals, () => void (this.#assigned !== null && this.reconcile(this.#assigned)));
+    // A short job must hold their partitions before it ends, or it would not renew its offsets there.
+    if (this.#sentBack.topics.length > 0) await this.#lastReconciliation;
     return this.#sentBack.topics.map(({ name }) => name);
   }
 

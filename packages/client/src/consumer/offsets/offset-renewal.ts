@@ -140,14 +140,16 @@ export class OffsetRenewal {
   /**
    * The offsets of a member last as long as it subscribes to their topic. Once its group is empty, their retention time starts anew, except
    * with Kafka's consumer protocol: there it counts from the commit, so a restart can delete the offsets of quiet partitions.
+   * No member subscribes to the topics of sent-back dead letters, so there it always counts from the commit.
    */
   #partitionsThatCanExpire(): readonly Partition[] {
     const { cluster, partitions, requests } = this.#options;
     if (requests.committer === null) return partitions();
     const isClassic = requests.committer.lateCommits !== undefined;
-    if (isClassic || cluster.isOttla) return [];
+    if (cluster.isOttla) return [];
+    const expiring = isClassic ? partitions().filter(({ isSentBack }) => isSentBack) : partitions();
     // While a partition's records are processed, `@ottla/kafkajs` may add its offset to a transaction without going through the queue.
-    return partitions().filter(({ processing, revokedSignal }) => !processing.isActive && !revokedSignal.aborted);
+    return expiring.filter(({ processing, revokedSignal }) => !processing.isActive && !revokedSignal.aborted);
   }
 
   async #renew(partitions: readonly Partition[], kind: "first" | "periodic", signal: AbortSignal): Promise<void> {
