@@ -1,3 +1,4 @@
+import { sentBackTopic } from "@ottla/protocol";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -26,9 +27,10 @@ export function sendBackCommand(context: CommandContext): Command {
       const { signal, terminal } = context;
       const { record, again, allGroups, force } = options;
       const { sendBack } = await import("@ottla/records");
-      const { sent, sentBefore, leftBehind } = await withClient(cluster, (ottla) =>
-        sendBack(ottla, topic, { records: record.length === 0 ? undefined : record, again, allGroups, force, signal }),
-      );
+      const { sent, sentBefore, leftBehind, isOttla } = await withClient(cluster, async (ottla) => ({
+        ...(await sendBack(ottla, topic, { records: record.length === 0 ? undefined : record, again, allGroups, force, signal })),
+        isOttla: ottla.context.cluster.isOttla || (await ottla.protocol()) === "grpc",
+      }));
       await printItems(terminal, cluster.json, sent, {
         emptyMessage: leftBehind.length > 0 ? "Nothing was sent back" : `No dead letters in ${topic} are left to send back`,
         columns: [{ title: "TOPIC" }, { title: "GROUP" }, { title: "SENT BACK", align: "right" }],
@@ -36,6 +38,10 @@ export function sendBackCommand(context: CommandContext): Command {
       });
       if (sent.some(({ group }) => group !== null))
         terminal.error("A group reads them once it runs with a dead-letter topic, on Ottla's client 0.3.0 or later\n");
+      // A group that may not see the topic of its copies cannot tell that they exist, and so cannot warn.
+      for (const { group, topic: original } of isOttla ? [] : sent)
+        if (group !== null)
+          terminal.error(`If this cluster has ACLs, the user of group ${group} needs Read on topic ${sentBackTopic(group, original)}\n`);
       if (sentBefore > 0)
         terminal.error(`Dead letters left out because they were sent back before: ${formatCount(sentBefore)}. Add --again to send them\n`);
       for (const sentence of leftBehind) terminal.error(`${sentence}\n`);
