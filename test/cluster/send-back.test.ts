@@ -87,6 +87,39 @@ test("a dead letter is not sent back to a deleted group, which would start over 
   expect(await drain("mail")).toEqual(["tea"]);
 });
 
+test("copies count toward the lag of a stopped group before it has read any", { tags: "slow" }, async () => {
+  const { ottla, run } = await shop(["tea"]);
+  await run(send(ottla));
+  const lags = await run(ottla.admin().groupLag("mail"));
+  expect(lags.filter(({ lag }) => lag !== 0).map(({ topic }) => topic)).toEqual(["ottla-sent-back.mail.orders"]);
+});
+
+test("a member that is busy with a copy is named as its reader, and its offsets there cannot be deleted", { tags: "slow" }, async () => {
+  const { nodes, ottla, run } = await shop(["tea", "jam"]);
+  await run(send(ottla));
+  const busy = Promise.withResolvers<void>();
+  const consumer = ottla.consumer({ group: "mail", topics: ["orders"] });
+  const running = consumer.run({ deadLetterTopic: "failed", eachRecord: ({ offset }) => (offset === 1 ? busy.promise : undefined) });
+  await run(delay(nodes.clock, 20_000));
+  const [original, copies] = await run(ottla.admin().groupLag("mail"));
+  const deletion = await run(ottla.admin().deleteGroupOffsets("mail", [copies!])).catch((error: unknown) => error);
+  busy.resolve();
+  await run(Promise.all([consumer.close(), running]));
+  expect(copies).toMatchObject({ committed: 1, owner: original?.owner });
+  expect(copies?.hint).toBeUndefined();
+  expect(deletion).toMatchObject({ error: "GROUP_SUBSCRIBED_TO_TOPIC" });
+});
+
+test("a reset of all topics to the beginning repeats a record that was sent back once", { tags: "slow" }, async () => {
+  const { ottla, run, drain } = await shop(["tea"]);
+  await run(send(ottla));
+  await drain("mail");
+  await run(ottla.admin().resetGroupOffsets("mail", ["orders", "ottla-sent-back.mail.orders"], "beginning"));
+  expect(await drain("mail")).toEqual(["tea"]);
+  await run(ottla.admin().resetGroupOffsets("mail", ["ottla-sent-back.mail.orders"], "beginning"));
+  expect(await drain("mail")).toEqual(["tea"]);
+});
+
 describe.each([
   ["gRPC", "node-1:9093"],
   ["Kafka's protocol", "node-1:9092"],

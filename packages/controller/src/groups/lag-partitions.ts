@@ -1,7 +1,7 @@
 import { pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
-import { topicsReadBy } from "./consumer/subscriptions.ts";
+import { sentBackTopicsOf, topicsReadBy } from "./consumer/subscriptions.ts";
 import { unusedOffsets } from "./offset-retention.ts";
 
 /** The members of these groups only elect one process of a schedule or an outbox. They read nothing. */
@@ -32,10 +32,12 @@ export function partitionsOfLag(context: Context, id: string): LagPartition[] {
     for (const { topicId } of unusedOffsets(context, id)) topics.delete(uuidFromBytes(topicId));
     for (const topic of topicsReadBy(state, group) ?? []) topics.add(topic);
   }
-  const isOnlyTopic = topics.union(commits).size === 1;
-  return [...topics].flatMap((topicId) => {
+  const sentBack = sentBackTopicsOf(state, id, topics);
+  const isOnlyTopic = topics.union(commits).difference(sentBack).size === 1;
+  return [...topics.union(sentBack)].flatMap((topicId) => {
     const topic = state.topics.get(topicId);
-    const beganMs = knownReadingSinceMs(group, commits.get(topicId) ?? [], isOnlyTopic);
+    // Dead letters that were sent back are read from the beginning, whatever the consumer's `offsetReset` is.
+    const beganMs = sentBack.has(topicId) ? 0 : knownReadingSinceMs(group, commits.get(topicId) ?? [], isOnlyTopic);
     return topic?.partitions.map((_, partition) => ({ topicId: topic.idBytes, partition, beganMs })) ?? [];
   });
 }

@@ -1,4 +1,4 @@
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { originalTopicOf, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -56,6 +56,11 @@ export async function computeGroupLag(
         const key = keyOf({ group, ...topicPartition });
         positions.set(key, { group, ...topicPartition, committed: null, beganMs: -1, ...positions.get(key), owner });
       }
+  // Dead letters that were sent back are assigned to nobody. The member that has the original partition reads them.
+  for (const [key, position] of positions) {
+    const topic = position.owner === null ? originalTopicOf(position.topic) : null;
+    if (topic !== null) positions.set(key, { ...position, owner: positions.get(keyOf({ ...position, topic }))?.owner ?? null });
+  }
   // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
   return await withTopics(cluster, "read the lag on", [...positions.values()], limits, async (topics) => {
     const order = new Map(groups.map((group, at) => [group, at]));

@@ -1,4 +1,5 @@
 // A lag in a topic that a group seems to have given up stays, because hiding it could hide a stuck consumer. It gets a hint.
+import { originalTopicOf } from "@ottla/protocol";
 import type { GroupDescription, PartitionLag } from "./api.ts";
 
 /** A stopped group may have given up a topic for which it has not committed for this long before its last commit. */
@@ -33,5 +34,7 @@ function topicsGivenUp({ members }: GroupDescription, commits: readonly Commit[]
       : commits.flatMap(({ topic, commitTimeMs }) => (lastMs - commitTimeMs < GIVEN_UP_MS ? topic : []));
   // During a rebalance, the topics of the members may be unknown.
   if (read.length === 0) return new Set();
-  return new Set(commits.map(({ topic }) => topic)).difference(new Set(read));
+  // A group reads the dead letters that were sent back to it for as long as it reads their original topic.
+  const others = new Set(commits.map(({ topic }) => topic)).difference(new Set(read));
+  return new Set([...others].filter((topic) => !read.includes(originalTopicOf(topic) ?? topic)));
 }

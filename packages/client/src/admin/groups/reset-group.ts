@@ -1,4 +1,4 @@
-import { uuidToText } from "@ottla/protocol";
+import { originalTopicOf, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -43,7 +43,10 @@ export function planGroupReset(
   limits: CallLimits,
 ): Promise<PlannedOffset[]> {
   checkResetTarget(to);
-  const wanted = partitions.map((each) => (typeof each === "string" ? { topic: each, partition: null } : each));
+  const named = partitions.map((each) => (typeof each === "string" ? { topic: each, partition: null } : each));
+  const names = new Set(named.map(({ topic }) => topic));
+  // A replay of a whole topic includes the originals of the dead letters that were sent back, so their copies must not come again too.
+  const wanted = to === "beginning" ? named.filter(({ topic }) => !names.has(originalTopicOf(topic) ?? "")) : named;
   // For error messages, which continue with the name of a topic or partition.
   const action = `reset group "${group}" on`;
   return withTopics(cluster, action, wanted, limits, async (topics) => {

@@ -1,6 +1,15 @@
 import { messageOf } from "@ottla/host";
 import { type Acls, decideAccess } from "@ottla/metadata";
-import { accessOperations, kafka, patternSkipsTopic, type pb, ProtocolError, resourceTypes, type Uuid } from "@ottla/protocol";
+import {
+  accessOperations,
+  kafka,
+  patternSkipsTopic,
+  type pb,
+  ProtocolError,
+  resourceTypes,
+  sentBackTopic,
+  type Uuid,
+} from "@ottla/protocol";
 import { RE2JS } from "re2js";
 import type { Group } from "../../state/groups.ts";
 import type { State } from "../../state/state.ts";
@@ -29,8 +38,8 @@ export function subscribedTopics({ topics, acls }: State, { subscription, reader
 }
 
 /**
- * The topics that the members of a group subscribe to; null if a member's subscription cannot be decoded, as for members that are not
- * consumers.
+ * The topics that the members of a group subscribe to, and those of the dead letters that were sent back to it from there; null if a
+ * member's subscription cannot be decoded, as for members that are not consumers.
  */
 export function topicsReadBy(state: State, { record, members }: Group): Set<Uuid> | null {
   const topics = new Set<Uuid>();
@@ -49,7 +58,13 @@ export function topicsReadBy(state: State, { record, members }: Group): Set<Uuid
       if (topic) topics.add(topic.id);
     }
   }
-  return topics;
+  return topics.union(sentBackTopicsOf(state, record.group, topics));
+}
+
+/** The topics of the dead letters that were sent back to a group. Its members read them beside the originals, without subscribing. */
+export function sentBackTopicsOf(state: State, group: string, originals: ReadonlySet<Uuid>): Set<Uuid> {
+  const names = [...originals].flatMap((id) => state.topics.get(id)?.name ?? []);
+  return new Set(names.flatMap((name) => state.topics.byName(sentBackTopic(group, name))?.id ?? []));
 }
 
 function mayDescribe(acls: Acls, { principal, host, seesWithoutRule: allowWithoutAcl }: pb.Reader, resource: string): boolean {
