@@ -80,6 +80,14 @@ test(
   },
 );
 
+test("a group does not get the copies of a deleted topic as records of a new one", { tags: "slow" }, async () => {
+  const { ottla, run, drain } = await shop(["tea"]);
+  await run(send(ottla));
+  await run(ottla.admin().deleteTopics(["orders"]));
+  await run(ottla.producer().send("orders", { value: "jam" }));
+  expect(await drain("mail")).toEqual(["jam"]);
+});
+
 test("a dead letter is not sent back to a deleted group, which would start over and read both", { tags: "slow" }, async () => {
   const { ottla, run, drain } = await shop(["tea"]);
   await run(ottla.admin().deleteGroups(["mail"]));

@@ -7,5 +7,7 @@ export function describeResetJobs(partitions: readonly Readonly<Record<"dropped"
     return total === 0 ? [] : [`${verb} ${plural(total, `${kind} job`, `${kind} jobs`)}`];
   };
   const changes = [...effect("drop", "dropped", "unfinished"), ...effect("repeat", "repeated", "finished")];
-  return [...(changes.length === 0 ? ["drop and repeat no job"] : changes), ...effect("keep", "kept", "older unfinished")].join(", and ");
+  return [...(changes.length === 0 ? ["neither drop nor repeat a job"] : changes), ...effect("keep", "kept", "older unfinished")].join(
+    ", and ",
+  );
 }

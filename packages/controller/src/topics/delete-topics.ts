@@ -1,5 +1,5 @@
 import { requireTopicDeletion, type Topic } from "@ottla/metadata";
-import { mirrorSettings, type pb, uuidFromBytes } from "@ottla/protocol";
+import { mirrorSettings, originalTopicOf, type pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { failedOutcome, successOutcome } from "../commands/outcome.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -14,7 +14,12 @@ export function deleteTopics(context: Context, call: pb.DeleteTopicsCall): pb.De
   const { state } = context.entry;
   const byName = call.names.map((name) => deleteTopic(context, { name, topicId: new Uint8Array(0) }, () => findTopic(state, name)));
   const byId = call.topicIds.map((topicId) => deleteTopic(context, { name: "", topicId }, () => findTopicById(state, topicId)));
-  return { topics: [...byName, ...byId] };
+  const topics = [...byName, ...byId];
+  // Otherwise a group would get these copies as records of a new topic with the same name. Their dead letters stay.
+  const deleted = new Set(topics.flatMap(({ name, errorCode }) => (errorCode === 0 ? name : [])));
+  const sentBack = deleted.size === 0 ? [] : [...state.topics.all()].filter(({ name }) => deleted.has(originalTopicOf(name) ?? ""));
+  for (const topic of sentBack) deleteTopic(context, { name: topic.name, topicId: topic.idBytes }, () => topic);
+  return { topics };
 }
 
 /**
