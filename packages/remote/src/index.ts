@@ -33,7 +33,7 @@ export {
   sizeFrom,
 } from "./extents.ts";
 export { findTopic } from "./find-topic.ts";
-export { logPrefix, LOGS, newDataKey, PACKS, type PointName } from "./keys.ts";
+export { logPrefix, LOGS, newDataKey, PACKS, pointKey, type PointName } from "./keys.ts";
 export { abortedText, type LocalCopy, mendChain, writeExtent } from "./mend.ts";
 export { ObjectWriter } from "./object-writer.ts";
 export { type IsCommitted, outcomesAt } from "./outcomes.ts";

@@ -41,15 +41,15 @@ describe("a restore point", () => {
       expect((await cluster.status()).lagMs).toBe(0);
       await cluster.backedUp();
     }
-    expect(cluster.stores.requests).toEqual({ ...requests, list: expect.any(Number) });
+    expect(cluster.stores.requests).toEqual({ ...requests, get: expect.any(Number) });
   });
 
-  test("costs an idle cluster nothing but two listings in each interval", async () => {
+  test("costs an idle cluster one read in each interval, and two listings every ten minutes", async () => {
     const cluster = await backedUpCluster();
     const { requests } = cluster.stores;
     const before = { ...requests };
     await cluster.pass(600_000);
-    expect(requests).toEqual({ ...before, list: before.list + 20 });
+    expect(requests).toEqual({ ...before, get: before.get + 10, list: before.list + 2 });
   });
 
   test("is not made because a restart has changed the leader epochs", async () => {
@@ -247,7 +247,7 @@ describe("collection", () => {
     expect(await cluster.status()).toMatchObject({ storedBytes, oldestPointMs: points[0]?.timeMs });
     const requests = { ...cluster.stores.requests };
     await cluster.pass(20_000);
-    expect(cluster.stores.requests).toEqual({ ...requests, list: expect.any(Number) });
+    expect(cluster.stores.requests).toEqual({ ...requests, get: expect.any(Number), list: expect.any(Number) });
   });
 
   test("delays no point while its requests hang", { tags: "slow" }, async () => {

@@ -113,6 +113,8 @@ test("an idle cluster reports within an interval that its store rejects requests
   await cluster.pass(INTERVAL_MS + 5000);
   expect(await cluster.status()).toMatchObject({ problems: [], warnings: [expect.stringContaining("Cannot look at the object store")] });
   cluster.stores.down = false;
+  await cluster.pass(INTERVAL_MS);
+  expect(await cluster.status()).toMatchObject({ problems: [], warnings: [] });
   cluster.stores.fault = () => "refuse";
   await cluster.pass(INTERVAL_MS);
   expect(await cluster.status()).toMatchObject({ problemCount: 1 });

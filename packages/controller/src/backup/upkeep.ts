@@ -1,6 +1,7 @@
 import { messageOf, ObjectStoreError } from "@ottla/host";
 import type { Change } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
+import { pointKey } from "@ottla/remote";
 import { BackgroundJob } from "./background-job.ts";
 import { Checker } from "./checker.ts";
 import { Collector } from "./collector.ts";
@@ -24,9 +25,9 @@ export class Upkeep {
   readonly #checker: Checker;
   readonly #collector: Collector;
   /**
-   * The job that looks in the store for other copies of this cluster, and for the newest restore point. It is a separate job, so that a long check or collection cannot delay
-   * it: a copy that has become the store's owner starts deleting objects unless this cluster announces itself soon (see
-   * {@link StoreClaim}).
+   * The job that looks in the store for other copies of this cluster, and for the newest restore point. It is a separate job, so that a
+   * long check or collection cannot delay it: a copy that has become the store's owner starts deleting objects unless this cluster
+   * announces itself soon (see {@link StoreClaim}).
    */
   readonly #watch = new BackgroundJob();
   /** The check and the collection never run together, because the check would report the objects that the collection deletes as missing. */
@@ -93,7 +94,7 @@ export class Upkeep {
     if (backup.barrier > (this.#repairedAt ?? 0)) this.#repairedAt = null;
     if (backup.barrier > (this.#verifiedAt ?? 0)) this.#verifiedAt = null;
     // Writing a restore point begins with a look at the store. An idle cluster writes none, and must still notice that its backup is gone.
-    if (backup.point < backup.barrier) this.#watchDueMs = 0;
+    if (backup.point < backup.barrier) this.#probe(backup);
     if (this.#check.isRunning || !this.#collector.isDue(backup)) return;
     this.#collection.start(
       (signal) => this.#collector.run(backup, signal),
@@ -118,6 +119,16 @@ export class Upkeep {
   stop(): void {
     this.#check.stop();
     this.#collection.stop();
+  }
+
+  /** Reads one byte of the newest restore point, and lists the store only if something is wrong, because a listing costs far more. */
+  #probe({ point, pointMs }: pb.BackupRecord): void {
+    const { store, claim, signal } = this.#options;
+    const lookNow = (): void => void (this.#watchDueMs = 0);
+    // Only a listing clears what an earlier listing has found.
+    if (this.#watchFailure !== null || claim.lacksNewestPoint) return lookNow();
+    const key = pointKey({ barrier: point, timeMs: pointMs });
+    this.#watch.start(async () => void (await store.get(key, { position: 0, length: 1 }, signal)), lookNow);
   }
 
   async #look(nowMs: number): Promise<void> {
