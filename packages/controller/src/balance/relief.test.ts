@@ -176,6 +176,16 @@ test("nothing moves between brokers that share a disk, although one of them is e
   expect([isRunningOut(cluster.useOf(1)), isRunningOut(cluster.useOf(3)), cluster.moves]).toEqual([true, false, []]);
 });
 
+test("nothing moves when a shared disk is freed, although one broker notices that before the others", () => {
+  const shared = disk(9000, 9000);
+  const cluster = new Cluster().join(shared, shared, shared).filled(2, [100, 100, 100]).settle();
+  cluster.diskOf.set(3, disk(9000));
+  cluster.settle(1);
+  cluster.diskOf.set(3, shared);
+  shared.otherBytes = 0;
+  expect(cluster.settle().moves).toEqual([]);
+});
+
 test("two brokers that share a disk do not get more together than fits on it", () => {
   const shared = disk(500);
   const cluster = new Cluster().join(disk(9000), disk(9000, 9000)).filled(2, [300, 300]).join(shared, shared);

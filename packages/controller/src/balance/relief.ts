@@ -8,8 +8,9 @@ import { DEFAULT_RATE, movesInProgress, runningBalance } from "./progress.ts";
 import { withVacated } from "./vacated.ts";
 
 /**
- * How long a disk must have been running out, with no replica moving off it, before replicas move. That outlasts a temporary file, and the
- * time in which brokers measure their disks again.
+ * How long a disk must have been running out while another has room, with no replica moving off it, before replicas move. That outlasts a
+ * temporary file, and the time in which brokers measure their disks again. Until they have, those that share a disk seem to have different
+ * disks.
  */
 const RUNNING_OUT_FOR_MS = 10_000;
 /** How many replicas move off one disk at the same time. */
@@ -38,6 +39,7 @@ export class Relief {
     // A move to a broker that is down frees nothing for now.
     const advancing = movesInProgress(state).filter(({ adding }) => adding.every((nodeId) => state.brokers.isActive(nodeId)));
     const sites = sitesOf(state.brokers.values());
+    const space = new DiskSpace(disks.byBroker, state.partitions.reassigning);
     let isPending = false;
     for (const site of sites) {
       const { nodeId } = site;
@@ -47,7 +49,8 @@ export class Relief {
         entry.write({ case: "broker", value: { ...broker, reliefCancelled: undefined } });
       const isAllowed = !broker?.reliefCancelled && (config.autoBalanceEnable || !automatic);
       const isMoving = advancing.some(({ removing }) => removing.includes(nodeId));
-      if (!isAllowed || isMoving || !isRunningOut(disk) || !state.brokers.isActive(nodeId)) this.#runningOutSinceMs.delete(nodeId);
+      const hasTarget = sites.some((to) => space.canRelieve({ from: nodeId, to: to.nodeId }, 0));
+      if (!isAllowed || isMoving || !hasTarget || !state.brokers.isActive(nodeId)) this.#runningOutSinceMs.delete(nodeId);
       else if (nowMs < this.#runningOutSinceMs.getOrInsert(nodeId, nowMs) + RUNNING_OUT_FOR_MS) isPending = true;
       else this.#startMoves(entry, site, { sites, automatic, isSettled });
     }
