@@ -75,6 +75,12 @@ test("a backup that is behind names the partitions and nodes that block it", () 
   expect(text).toMatch(/\norders-0 +- +It has no leader\\u001b\[2J\n- +2 +Access denied\nand 23 more\n$/);
 });
 
+test("a backup that is gone leaves everything without a backup, and has no size", () => {
+  const text = backupStatusText({ ...blocked, newestPointMs: null, oldestPointMs: null }, nowMs);
+  expect(text).toMatch(/^The backup has no restore point\n.*\n {2}not backed up {2}everything\n/);
+  expect(text).not.toContain("in the store");
+});
+
 test("a backup that was turned off tells its last point, and how to turn it on", () => {
   expect(backupStatusText({ ...working, enabled: false }, nowMs)).toMatch(
     /^The backup is off\nIts last restore point is from 2026-03-01T01:59:40.000Z .*--remote-storage-url/s,

@@ -34,14 +34,15 @@ export function backupStatusText(backup: BackupDescription, nowMs: number): stri
       "  ottla start --remote-storage-url file:///mnt/backups",
       "",
     ].join("\n");
+  const hasNoPoint = backup.behind && newestPointMs === null;
   const facts = alignColumns([
     ["object store", url === "" ? null : url],
-    ["not backed up", lagMs === 0 ? "nothing" : `the changes of the last ${formatAge(lagMs)}`],
+    ["not backed up", hasNoPoint ? "everything" : lagMs === 0 ? "nothing" : `the changes of the last ${formatAge(lagMs)}`],
     ["newest point", time(newestPointMs)],
     ["oldest point", time(oldestPointMs)],
     ["last check", time(backup.checkedMs)],
     ["schedule", `every ${formatAge(intervalMs)} if something has changed, kept for ${formatAge(retentionMs)}`],
-    ["size", `${formatBytes(storedBytes)} in the store, for ${formatBytes(remoteLogBytes)} of current records`],
+    ...(hasNoPoint ? [] : [["size", `${formatBytes(storedBytes)} in the store, for ${formatBytes(remoteLogBytes)} of current records`]]),
     ...(tieredPartitions === 0 ? [] : [["tiered", `${formatBytes(backup.tieredBytes)} in ${counted(tieredPartitions, "partition")}`]]),
   ]);
   const warnings = backup.warnings.map((warning) => `Warning: ${escapeControlCharacters(warning)}`);

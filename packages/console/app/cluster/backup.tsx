@@ -8,13 +8,14 @@ const PROBLEMS_NAMED = 5;
 
 export function Backup({ backup }: { backup: BackupDescription }): JSX.Element {
   const { url, lagMs, newestPointMs, oldestPointMs, checkedMs, storedBytes, tieredBytes, tieredPartitions } = backup;
+  const hasNoPoint = backup.behind && newestPointMs === null;
   const facts = [
     ["Object store", url],
-    ["Not backed up", lagMs > 0 ? `the last ${durationText(lagMs)}` : backup.behind ? "unknown" : "nothing"],
+    ["Not backed up", hasNoPoint ? "everything" : lagMs > 0 ? `the last ${durationText(lagMs)}` : backup.behind ? "unknown" : "nothing"],
     ["Newest restore point", newestPointMs === null ? "none" : timeText(newestPointMs)],
     ["Oldest restore point", oldestPointMs === null ? "" : timeText(oldestPointMs)],
     ["Last check", checkedMs === null ? "" : timeText(checkedMs)],
-    ["Size", bytes(storedBytes)],
+    ["Size", hasNoPoint ? "" : bytes(storedBytes)],
     ["Tiered", tieredPartitions === 0 ? "" : `${bytes(tieredBytes)} in ${plural(tieredPartitions, "partition")}`],
   ].filter(([, value]) => value !== "");
   return (
