@@ -39,6 +39,7 @@ export function clusterBalanceCommand(context: CommandContext): Command {
         if (cluster.json) await showJson(terminal, progress);
         else if (options.cancel && progress?.phase !== "cancelled")
           await terminal.write("No balance is running. Any moves off a disk that is running out were cancelled\n");
+        else if (options.wait && progress !== null) await terminal.write(`${await outcomeText(admin, progress, signal)}\n`);
         else await terminal.write(`${progress === null ? "No balance is running" : balanceText(progress)}\n`);
       });
     });
@@ -67,6 +68,13 @@ async function waitUntilEnded(admin: Admin, { signal, terminal }: CommandContext
     line.show(balanceText(progress));
     await sleep(POLL_MS, undefined, { signal });
   }
+}
+
+/** Only the event of a finished balance names the brokers that got less than their share. */
+async function outcomeText(admin: Admin, progress: BalanceProgress, signal: AbortSignal): Promise<string> {
+  const summary = balanceText(progress);
+  const event = (await admin.describeEvents({ limit: 0, signal })).findLast(({ kind }) => kind === "balance");
+  return event?.text.startsWith(summary) ? event.text : summary;
 }
 
 /** Describes a balance in one line. */
