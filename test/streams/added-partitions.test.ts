@@ -22,6 +22,22 @@ test.each(PROTOCOLS)("partitions are not added to a topic on whose partitions an
   }),
 );
 
+test.each(PROTOCOLS)("partitions are added to a topic that the running version of an application no longer reads (%s)", (protocol) =>
+  simulated({ protocol }, async (scene) => {
+    const admin = scene.ottla.admin();
+    await admin.createTopic({ name: "clicks", partitions: 2 });
+    const counts = (topic: string) => stream(topic, json<string>()).group().count();
+    {
+      await using _app = await scene.start([counts("in").to("out"), counts("clicks")]);
+      await scene.wait(10_000);
+    }
+    await using _app = await scene.start(counts("in").to("out"));
+    await scene.wait(10_000);
+    await expect(admin.createPartitions("in", 6)).rejects.toThrow(/stream application "p"/);
+    await admin.createPartitions("clicks", 6);
+  }),
+);
+
 test("partitions are not added to the topic of a table, but to that of a stream which is joined with it by another key", () =>
   simulated({}, async (scene) => {
     const admin = scene.ottla.admin();

@@ -47,12 +47,50 @@ test("a table that is only queried does not start from zero either", () =>
     await expect(scene.start(aggregated())).rejects.toThrow(/takes the place of "reduce-in"/);
   }));
 
-test("the step of a release that recorded no topics for it is protected too", () =>
+/** Leaves the program's topic as release 0.2.0 would have written it. */
+async function forgetTopicsOf(scene: Scene, store: string): Promise<void> {
+  await using producer = scene.ottla.producer();
+  await producer.send("p-program", { key: `@topics-of/${store}`, value: null });
+}
+
+test("the step of a release that recorded no topics for it is protected too, even if its processes started days ago", () =>
+  simulated({}, async (scene) => {
+    const grouped = () => stream("in", json<number>()).groupBy(String);
+    await deploy(scene, grouped().reduce(add).to("out"));
+    await forgetTopicsOf(scene, "reduce-in");
+    const notes = await Array.fromAsync(scene.ottla.consumer({ assign: ["p-program"], offsetReset: "earliest", until: "end" }));
+    await using producer = scene.ottla.producer();
+    for (const { key, value, timestamp } of notes.filter((note) => String(note.key).startsWith("@process/"))) {
+      await producer.send("p-program", { key, value: null });
+      await producer.send("p-program", { key: "@process/old", value, timestamp: timestamp - 3 * 86_400_000 });
+    }
+    for (let start = 0; start < 2; start++)
+      await expect(scene.start(grouped().count().to("out"))).rejects.toThrow(/takes the place of "reduce-in"/);
+  }));
+
+test("the removed step of such a release does not keep an unrelated step from starting", () =>
+  simulated({}, async (scene) => {
+    const counts = () => orders().count();
+    await deploy(scene, [reduced().to("out"), counts()]);
+    await deploy(scene, counts());
+    expect(await scene.values()).toEqual(["10"]);
+    await forgetTopicsOf(scene, "reduce-in");
+    await expect(deploy(scene, [counts(), aggregated().to("other")])).resolves.toBeUndefined();
+  }));
+
+test("the former name is suggested only if it would be accepted", () =>
+  simulated({}, async (scene) => {
+    await deploy(scene, reduced({ name: "totals" }).to("out"));
+    await expect(scene.start(reduced().to("out"))).rejects.toThrow(/from zero\. If the stored values fit/);
+    await expect(scene.start(aggregated().to("out"))).rejects.toThrow(/from zero\. To compute everything again/);
+  }));
+
+test("the topics that a rejected version has created are listed, so that a reset deletes them", () =>
   simulated({}, async (scene) => {
     await deploy(scene, reduced().to("out"));
-    await using producer = scene.ottla.producer();
-    await producer.send("p-program", { key: "@topics-of/reduce-in", value: null });
-    await expect(scene.start(aggregated().to("out"))).rejects.toThrow(/takes the place of "reduce-in"/);
+    await expect(scene.start(aggregated().to("out"))).rejects.toThrow(/takes the place/);
+    const entries = await Array.fromAsync(scene.ottla.consumer({ assign: ["p-program"], offsetReset: "earliest", until: "end" }));
+    expect(entries.map(({ key }) => String(key))).toContain("@topic/p-aggregate-in-changelog");
   }));
 
 test("with the former step's default name, another method continues the totals", () =>

@@ -6,6 +6,7 @@ import { LostTopicError } from "../errors.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { checkMovedOffsets } from "./moved-offsets.ts";
 import { checkReplacedSteps, continuesOtherMethod, stepTopicEntries } from "./replaced-steps.ts";
+import type { Note } from "./same-id.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
 import { createProgramTopic, programTopic, readProgramTopic } from "../topics/program-topic.ts";
@@ -26,7 +27,10 @@ const INPUT_TOPIC_PREFIX = "@read/";
 
 type Entry = readonly [key: string, value: string];
 
-export type CompatibilityOptions = Pick<ProcessParts, "ottla" | "clock" | "logger" | "plan" | "layout" | "id">;
+export interface CompatibilityOptions extends Pick<ProcessParts, "ottla" | "clock" | "logger" | "plan" | "layout" | "id"> {
+  /** What earlier processes have run. */
+  readonly notes: readonly Note[];
+}
 
 /**
  * Checks that a program is compatible with the state that earlier runs under the same id have left; otherwise new results would be mixed
@@ -53,11 +57,10 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
     await using producer = ottla.producer();
     await producer.sendAll(programTopic<string>(id), added);
   };
-  const ownTopics = Array.from(layout.ownTopicIds, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const);
+  // Even if the start fails below, `ottla streams` has to find the topics.
+  await record(Array.from(layout.ownTopicIds, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId]));
 
   if (!recorded.has(FORMAT_KEY)) {
-    // Even if the start fails below, `ottla streams` has to find the topics.
-    await record(ownTopics);
     const isSaved = committed.length === 0 && layout.savesOffsets;
     const metadata = isSaved ? await new SavedOffsets(options).allMetadata(layout) : committed.map((each) => each.metadata);
     recorded = await readProgramTopic(ottla, id);
@@ -84,11 +87,10 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
       ...stores.map((store) => [store.name, describeContent(store)] as const),
       [FORMAT_KEY, FORMAT],
       [MARKS_OFFSETS_KEY, "true"],
-      ...ownTopics,
       ...Array.from(layout.externalTopicIds, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
       ...(incarnation === null ? [] : [[INCARNATION_KEY, incarnation] as const]),
     ],
-    stepTopicEntries(plan, recorded),
+    stepTopicEntries(plan, id),
   );
   return incarnation;
 }

@@ -1,9 +1,11 @@
 import { type Admin, OptionError } from "@ottla/client";
 import { ottlaCommand, streamTopic } from "@ottla/protocol";
 import type { Plan } from "../program/plan.ts";
-import type { Step, TopicUse } from "../program/step.ts";
+import { type ListedStep, listSteps } from "../program/step-list.ts";
+import { programNamesOf } from "../program/versions.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
+import type { Note, WrittenNote } from "./same-id.ts";
 
 /** Prefix of the keys in `ID-program` that say which topics a store's step lies between. */
 const TOPICS_PREFIX = "@topics-of/";
@@ -27,17 +29,17 @@ type Recorded = ReadonlyMap<string, string>;
  * @throws OptionError
  */
 export async function checkReplacedSteps(
-  { ottla, plan, id }: Pick<ProcessParts, "ottla" | "plan" | "id">,
+  { ottla, plan, id, notes }: Pick<ProcessParts, "ottla" | "plan" | "id"> & { readonly notes: readonly Note[] },
   recorded: Recorded,
 ): Promise<void> {
   const changelogOf = (store: string): string => streamTopic(`${id}-${store}`, "changelog");
   const removed = removedStores(plan, recorded);
-  for (const [store, topics] of topicsOfStores(plan)) {
+  for (const [store, topics] of topicsOfStores(plan, id)) {
     if (recorded.has(store.name)) continue;
     const candidates = removed.filter(
       (name) =>
         windowsOf(recorded.get(name) ?? "") === windowsOf(describeContent(store)) &&
-        haveSamePlace(recorded.get(TOPICS_PREFIX + name), topics),
+        haveSamePlace(formerTopicsOf(name, recorded, notes), topics),
     );
     const used = await withRecords(ottla.admin(), candidates.map(changelogOf));
     const replaced = candidates.filter((name) => used.has(changelogOf(name)));
@@ -45,22 +47,21 @@ export async function checkReplacedSteps(
     const former = replaced.map((name) => `"${name}"`).join(", ");
     const results = topics.writes.length === 0 ? "its results" : `its results in ${topics.writes.map((name) => `"${name}"`).join(", ")}`;
     const deletions = replaced.map((name) => ottlaCommand("topic delete", [changelogOf(name)])).join(" and ");
+    const mayKeep = replaced.some((name) => {
+      const content = recorded.get(name) ?? "";
+      return content === describeContent(store) || continuesOtherMethod({ ...store, name }, content);
+    });
+    const keep = mayKeep ? " If the stored values fit the new step, keep them by giving it the former step's name with the option name." : "";
     throw new OptionError(
       "program",
-      `Cannot continue program "${id}": the new state "${store.name}" takes the place of ${former}, so ${results} would start again from zero. If the stored values fit the new step, keep them by giving it the former step's name with the option name. To compute everything again, run ${ottlaCommand("streams reset", [id])}. To start the step empty, stop the program and run ${deletions}`,
+      `Cannot continue program "${id}": the new state "${store.name}" takes the place of ${former}, so ${results} would start again from zero.${keep} To compute everything again, run ${ottlaCommand("streams reset", [id])}. To start the step empty, stop the program and run ${deletions}`,
     );
   }
 }
 
 /** The entries of `ID-program` that {@link checkReplacedSteps} needs in later runs. */
-export function stepTopicEntries(plan: Plan, recorded: Recorded): (readonly [key: string, value: string])[] {
-  const entry = (store: string, topics: StepTopics) => [TOPICS_PREFIX + store, JSON.stringify(topics)] as const;
-  // Without an entry, a removed store would seem to be in the place of every step that is ever added.
-  const unknown = removedStores(plan, recorded).filter((name) => !recorded.has(TOPICS_PREFIX + name));
-  return [
-    ...Array.from(topicsOfStores(plan), ([{ name }, topics]) => entry(name, topics)),
-    ...unknown.map((name) => entry(name, { reads: [], writes: [] })),
-  ];
+export function stepTopicEntries(plan: Plan, id: string): (readonly [key: string, value: string])[] {
+  return Array.from(topicsOfStores(plan, id), ([{ name }, topics]) => [TOPICS_PREFIX + name, JSON.stringify(topics)]);
 }
 
 /**
@@ -72,10 +73,18 @@ export function continuesOtherMethod(store: StoreDefinition, former: string): bo
   return method !== undefined && store.name.startsWith(`${method}-`) && describeContent(store).replace(METHOD, method) === former;
 }
 
-/** @param recorded missing if the store was last used by a release that did not record its topics */
-function haveSamePlace(recorded: string | undefined, { reads, writes }: StepTopics): boolean {
-  if (recorded === undefined) return true;
-  const former = JSON.parse(recorded) as StepTopics;
+/**
+ * Releases before 0.3.0 recorded no topics for a store. The note of the last process that had the store then tells them. If no note has it,
+ * the store was removed long ago, and has no topics.
+ */
+function formerTopicsOf(store: string, recorded: Recorded, notes: readonly Note[]): StepTopics {
+  const entry = recorded.get(TOPICS_PREFIX + store);
+  if (entry !== undefined) return JSON.parse(entry) as StepTopics;
+  const last = notes.toSorted((a, b) => b.writtenMs - a.writtenMs).find(({ program }) => program.remembers.includes(store));
+  return last === undefined ? { reads: [], writes: [] } : topicsOf(store, last.program);
+}
+
+function haveSamePlace(former: StepTopics, { reads, writes }: StepTopics): boolean {
   // Results that go to no topic are there to be queried.
   if (writes.length === 0 && former.writes.length === 0) return reads.some((name) => former.reads.includes(name));
   return writes.some((name) => former.writes.includes(name));
@@ -92,25 +101,29 @@ function removedStores({ stages }: Plan, recorded: Recorded): string[] {
 }
 
 /** The stores that hold results, each with the topics of its step. */
-function topicsOfStores({ stages }: Plan): ReadonlyMap<StoreDefinition, StepTopics> {
-  const steps = stages.flatMap((stage) => stage.steps);
-  const upstreamOf = (last: Step): Step[] => {
-    const found = new Set([last]);
-    for (const { inputs, reads, topicPeer } of found)
-      for (const input of reads !== null && topicPeer !== null ? [topicPeer] : inputs) found.add(input);
+function topicsOfStores(plan: Plan, id: string): ReadonlyMap<StoreDefinition, StepTopics> {
+  const program = { ...programNamesOf(plan), steps: listSteps(plan, id) };
+  const withResults = plan.stages.flatMap(({ stores }) => stores.filter((store) => !WITHOUT_RESULTS.test(describeContent(store))));
+  return new Map(withResults.map((store) => [store, topicsOf(store.name, program)]));
+}
+
+function topicsOf(store: string, { reads, writes, steps }: WrittenNote): StepTopics {
+  // Release 0.1.0 listed no steps.
+  if (steps === undefined) return { reads, writes };
+  const withUpstream = (last: readonly ListedStep[]): ListedStep[] => {
+    const found = new Set(last);
+    for (const { from = [], reads: topic } of found) {
+      const isInternal = topic !== undefined && !reads.includes(topic);
+      for (const [at, step] of steps.entries()) if (from.includes(at) || (isInternal && step.writes === topic)) found.add(step);
+    }
     return [...found];
   };
-  const namesOf = (topics: readonly (TopicUse | null)[]): string[] =>
-    [...new Set(topics.flatMap((topic) => (topic === null || topic.isInternal ? [] : topic.name)))].sort();
-  const topicsOf = (step: Step): StepTopics => ({
-    reads: namesOf(upstreamOf(step).map(({ reads }) => reads)),
-    writes: namesOf(steps.map((sink) => (sink.writes !== null && upstreamOf(sink).includes(step) ? sink.writes : null))),
-  });
-  return new Map(
-    steps.flatMap((step) =>
-      step.stores.flatMap((store) => (WITHOUT_RESULTS.test(describeContent(store)) ? [] : [[store, topicsOf(step)] as const])),
-    ),
-  );
+  const hasStore = ({ stores = [] }: ListedStep): boolean => stores.includes(store);
+  const upstream = withUpstream(steps.filter(hasStore));
+  return {
+    reads: reads.filter((topic) => upstream.some((step) => step.reads === topic)).sort(),
+    writes: writes.filter((topic) => withUpstream(steps.filter((step) => step.writes === topic)).some(hasStore)).sort(),
+  };
 }
 
 /** Those of the topics that exist and have been written to. */

@@ -38,24 +38,25 @@ export interface SameIdOptions extends Pick<ProcessParts, "ottla" | "clock" | "l
 }
 
 /** The record value of a note. The console shows `steps`; earlier versions do not write that field. */
-interface WrittenNote extends ProgramNames {
+export interface WrittenNote extends ProgramNames {
   readonly steps?: readonly ListedStep[];
 }
 
 /** The record that a process writes at startup to say which program it runs. */
-interface Note {
+export interface Note {
   readonly name: string;
-  readonly program: ProgramNames;
+  readonly program: WrittenNote;
   readonly writtenMs: number;
 }
 
 /**
  * Makes sure that no different program runs under the same id, because each would get only a part of the records. Each process writes a
  * {@link Note} at startup and reads the notes of the other processes.
+ * @returns the notes of the other processes, including those that have ended
  * @throws OptionError
  */
-export async function checkSameId(options: SameIdOptions): Promise<void> {
-  const { id, name, logger, plan, clock } = options;
+export async function checkSameId(options: SameIdOptions): Promise<readonly Note[]> {
+  const { id, name, logger, plan } = options;
   const own = programNamesOf(plan);
   const notes = await exchangeNotes(options, own);
   // "no" means a different program: it reads a topic that this one reads, but shares no output topic and no store. It must end before this
@@ -74,10 +75,7 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
       `a running program with the same id ${actionOf(other.program)}, but this one ${actionOf(own)}. If these are not two versions of one program, give each an id of its own`,
     );
   startedHere.set(name, true);
-  await removeOldNotes(
-    options,
-    notes.filter(({ writtenMs }) => writtenMs < clock.wallMs() - NOTE_RETENTION_MS),
-  );
+  return notes;
 }
 
 /** Waits until other programs have ended.
@@ -172,13 +170,14 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
   }
 }
 
-/** Deletes those of the notes whose processes are not in the group. If that fails, the next process to start tries again. */
-async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
-  if (notes.length === 0) return;
-  const { ottla, id } = options;
+/** Deletes the old notes whose processes are not in the group. If that fails, the next process to start tries again. */
+export async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
+  const { ottla, clock, id } = options;
+  const old = notes.filter(({ writtenMs }) => writtenMs < clock.wallMs() - NOTE_RETENTION_MS);
+  if (old.length === 0) return;
   const members = await namesInGroup(options);
   if (members === null) return;
-  const ended = notes.filter(({ name }) => !members.has(name));
+  const ended = old.filter(({ name }) => !members.has(name));
   try {
     await using producer = ottla.producer();
     await producer.sendAll(

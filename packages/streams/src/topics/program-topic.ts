@@ -26,6 +26,10 @@ export async function createProgramTopic(ottla: Ottla, id: string): Promise<OwnT
 export async function readProgramTopic(ottla: Ottla, id: string): Promise<ReadonlyMap<string, string>> {
   const recorded = new Map<string, string>();
   await using consumer = ottla.consumer({ assign: [programTopic<string>(id)], offsetReset: "earliest", until: "end" });
-  for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
+  for await (const { key, value } of consumer) {
+    if (key === null) continue;
+    if (value === null) recorded.delete(key);
+    else recorded.set(key, value);
+  }
   return recorded;
 }

@@ -149,7 +149,7 @@ export async function describeGroups(
   };
 }
 
-function describeMember({ image }: Components<"image">, member: pb.GroupMemberRecord, protocol: string): pb.MemberDescription {
+export function describeMember({ image }: Components<"image">, member: pb.GroupMemberRecord, protocol: string): pb.MemberDescription {
   const { memberId, instanceId, clientId, generation, consumer } = member;
   // The controllers store the host with a leading slash, as Kafka's tools expect it.
   const common = { memberId, instanceId, clientId, clientHost: member.clientHost.replace(/^\//, ""), generation };

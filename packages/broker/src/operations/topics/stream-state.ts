@@ -2,6 +2,7 @@ import type { Topic } from "@ottla/metadata";
 import { ottlaCommand, ownerOfStreamTopic, ProtocolError, streamStateOf, uuidFromBytes } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
+import { describeMember } from "../groups/groups.ts";
 import { relay } from "../relay.ts";
 
 /**
@@ -21,7 +22,11 @@ export async function streamStateError(
     ids.map(async (group) => {
       const { offsets } = await relay(components, context, "fetchOffsets", { group, partitions: [], forLag: undefined });
       const ofTopic = offsets.filter(({ topicId }) => uuidFromBytes(topicId) === topic.id);
-      return ofTopic.some(({ metadata }) => streamStateOf(metadata, "partition") !== null) ? [group] : [];
+      if (ofTopic.every(({ metadata }) => streamStateOf(metadata, "partition") === null)) return [];
+      // The offsets may be those of an earlier version. Only running members tell that, and none of their topics is known until they join.
+      const [described] = (await relay(components, context, "describeGroups", { groups: [group] })).groups;
+      const read = (described?.members ?? []).map((member) => describeMember(components, member, described?.group?.protocol ?? "").topics);
+      return read.length > 0 && read.every((topics) => topics.length > 0 && !topics.includes(topic.name)) ? [] : [group];
     }),
   );
   const [first, ...others] = affected.flat().sort();
@@ -30,6 +35,6 @@ export async function streamStateError(
     others.length === 0 ? `stream application "${first}" keeps` : `stream application "${first}" and ${others.length} more keep`;
   return new ProtocolError(
     "POLICY_VIOLATION",
-    `Cannot add partitions to topic "${topic.name}": ${named} state for each of its partitions, and could not continue once keys go to other partitions. If the topic still has all records that the application needs, stop the application and run ${ottlaCommand("streams reset", [first])} first. To add the partitions anyway, ${howToForce}`,
+    `Cannot add partitions to topic "${topic.name}": ${named} state for each of its partitions, and could not continue once keys go to other partitions. If the topic still has all records that the application needs, stop the application and run ${ottlaCommand("streams reset", [first])} first. If it no longer reads the topic, or to add the partitions anyway, ${howToForce}`,
   );
 }
