@@ -6,7 +6,7 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 
 const id = { name: "id", type: "int" };
 const record = (name: string, ...fields: object[]): { type: "record"; name: string; fields: object[] } => ({
@@ -109,6 +109,15 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     await expect(stranger.admin().apply(setup)).rejects.toMatchObject({ problems: [expect.stringContaining("theirs-value")] });
     expect(await registry.subjects()).not.toContain("ours-value");
     await admin.apply({ partial: true, users: { stranger: {} } });
+  });
+
+  test("a comparison does not try to register a schema, which would be recorded as a denied change", async () => {
+    await using reader = clientOf("viewer");
+    const call = vi.spyOn(SchemaRegistry.prototype, "call");
+    onTestFinished(() => call.mockRestore());
+    await admin.apply({ partial: true, users: { viewer } });
+    expect(await textsOf(reader.admin(), { topics: [topic("compared", avro(record("Compared", id)))] })).toHaveLength(2);
+    expect(call.mock.calls.map(([method, path]) => `${method} ${path}`)).not.toContain("POST /subjects/compared-value/versions");
   });
 
   test("compacts a topic and adds partitions to it in one run", async () => {

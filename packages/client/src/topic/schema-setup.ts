@@ -16,13 +16,15 @@ export interface SchemaSetup {
 export interface SetupRegistry {
   /** @param pending the schemas that will be registered in this subject before this one
    * @returns null if the subject has this schema; else whether it would be the first version, why the registry would refuse it, and
-   * which permissions the caller lacks to register it */
+   * the subjects that would get a version, including those of its references */
   plan(
     subject: string,
     schema: SchemaSetup,
     pending: readonly SchemaSetup[],
     signal?: AbortSignal,
-  ): Promise<{ isFirst: boolean; problems: readonly string[]; denied: readonly string[] } | null>;
+  ): Promise<{ isFirst: boolean; problems: readonly string[]; subjects: readonly string[] } | null>;
+  /** Tells why the caller may not add a version to a subject; null if it may. The registry may record that as a denied change. */
+  findDenial(subject: string, signal?: AbortSignal): Promise<string | null>;
   register(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<void>;
   /** @param schemas all of them are versions of the subject
    * @returns the subject's latest version if it is none of them; else null */

@@ -16,6 +16,7 @@ const INVALID_SCHEMA = 422;
 export function setupRegistry(registry: SchemaRegistry): SetupRegistry {
   return {
     plan: (subject, schema, pending, signal) => plan(registry, subject, schema, pending, signal),
+    findDenial: (subject, signal) => findDenial(registry, subject, signal),
     register: async (subject, schema, signal) => void (await find(registry, subject, schema, { autoRegister: true, signal })),
     async newerVersion(subject, schemas, signal) {
       const latest = await registry.version(subject, "latest", { signal });
@@ -68,7 +69,7 @@ async function plan(
   try {
     if ((await lookUp(subject, wanted)) !== null) return null;
     const latest = await registry.version(subject, "latest", { signal }).catch(nullIfNotRegistered);
-    const [problems, denied, references]: [string[], string[], SubjectVersion[]] = [[], [], []];
+    const [problems, subjects, references]: [string[], string[], SubjectVersion[]] = [[], [subject], []];
     for (const reference of wanted.references ?? []) {
       const [within, schema] = [
         referredSubject(subject, reference.subject ?? reference.name),
@@ -78,7 +79,7 @@ async function plan(
       if (found !== null) references.push(found);
       const planned = found === null ? await plan(registry, within, schema, [], signal) : null;
       problems.push(...(planned?.problems ?? []));
-      denied.push(...(planned?.denied ?? []));
+      subjects.push(...(planned?.subjects ?? []));
     }
     let messages: readonly string[];
     if (pending.length === 0 && references.length === (wanted.references ?? []).length) {
@@ -95,26 +96,22 @@ async function plan(
     problems.push(...messages.map((message) => `The schema for subject "${subject}" is incompatible: ${message}`));
     const mode = await modeOf(registry, subject, signal);
     if (mode !== "READWRITE") problems.push(`Subject "${subject}" accepts no new schema, because its mode is ${mode}`);
-    return {
-      isFirst: latest === null && pending.length === 0,
-      problems,
-      denied: [...denied, ...(await denialOf(registry, subject, signal))],
-    };
+    return { isFirst: latest === null && pending.length === 0, problems, subjects };
   } catch (error) {
     if (!(error instanceof SchemaError || (error instanceof SchemaRegistryError && error.status === INVALID_SCHEMA))) throw error;
-    return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`], denied: [] };
+    return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`], subjects: [] };
   }
 }
 
 /** Registering has no dry run. A request without a schema registers nothing, and a registry checks the permission before the body. */
-async function denialOf(registry: SchemaRegistry, subject: string, signal?: AbortSignal): Promise<string[]> {
+async function findDenial(registry: SchemaRegistry, subject: string, signal?: AbortSignal): Promise<string | null> {
   try {
     await registry.call("POST", `/subjects/${encodeURIComponent(subject)}/versions`, {}, { signal });
   } catch (error) {
     if (!(error instanceof SchemaRegistryError)) throw error;
-    if (error.status === UNAUTHORIZED || error.status === FORBIDDEN) return [`You may not add to subject "${subject}". ${error.message}`];
+    if (error.status === UNAUTHORIZED || error.status === FORBIDDEN) return `You may not add to subject "${subject}". ${error.message}`;
   }
-  return [];
+  return null;
 }
 
 /** Some registries have no modes, or do not show them to every user. */

@@ -51,7 +51,9 @@ export async function checkReplacedSteps(
       const content = recorded.get(name) ?? "";
       return content === describeContent(store) || continuesOtherMethod({ ...store, name }, content);
     });
-    const keep = mayKeep ? " If the stored values fit the new step, keep them by giving it the former step's name with the option name." : "";
+    const keep = mayKeep
+      ? " If the stored values fit the new step, keep them by giving it the former step's name with the option name."
+      : "";
     throw new OptionError(
       "program",
       `Cannot continue program "${id}": the new state "${store.name}" takes the place of ${former}, so ${results} would start again from zero.${keep} To compute everything again, run ${ottlaCommand("streams reset", [id])}. To start the step empty, stop the program and run ${deletions}`,

@@ -24,7 +24,7 @@ type Client = SetupClient & { readonly admin: Admin; readonly cluster: Cluster }
 /** Implements `Admin.planSetup`. */
 export async function planSetup(client: Client, setup: Setup, options: SetupOptions): Promise<SetupPlan> {
   rejectUnknownOptions("planSetup", options, OPTIONS);
-  return (await retryRaces(client, options, () => compare(client, setup, options))).plan;
+  return (await retryRaces(client, options, () => compare(client, setup, options, false))).plan;
 }
 
 /** Implements `Admin.apply`. */
@@ -34,7 +34,7 @@ export async function applySetup(client: Client, setup: Setup, given: ApplyOptio
   const { confirm = false, onChange, ...options } = given;
   const made: SetupChange[] = [];
   return await retryRaces(client, options, async () => {
-    const { plan, steps, denied } = await compare(client, setup, options);
+    const { plan, steps, denied } = await compare(client, setup, options, true);
     if (denied.length > 0) throw new SetupError("refused", denied);
     requireConfirmed(plan, confirm);
     for (const step of steps) {
@@ -51,6 +51,7 @@ async function compare(
   client: Client,
   setup: Setup,
   { registry, ...call }: SetupOptions,
+  willApply: boolean,
 ): Promise<Planning & { readonly plan: SetupPlan }> {
   checkShape(setup);
   const topics = [...new Set(setup.topics)].map((topic) => (typeof topic === "string" ? { name: topic } : topic));
@@ -59,7 +60,7 @@ async function compare(
   const id = await clusterIdOf(client.cluster, call);
   if (id !== (setup.cluster ?? id))
     throw new SetupError("mismatch", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
-  const planning: Planning = { ...client, clusterId: id, call, steps: [], problems: [], denied: [], skipped: [], warnings: [] };
+  const planning: Planning = { ...client, clusterId: id, call, willApply, steps: [], problems: [], denied: [], skipped: [], warnings: [] };
   // Schemas come before the topics that may demand them. Topics get their own retention before the default is lowered. Rights come last,
   // so that the caller has its present ones until the end.
   await planSchemas(planning, topics, registry);

@@ -19,6 +19,8 @@ export interface Planning extends SetupClient {
   readonly cluster: Cluster;
   readonly clusterId: string;
   readonly call: CallOptions;
+  /** False if the set-up is only compared, which must not show as an attempt in the history of changes. */
+  readonly willApply: boolean;
   /** Each step makes its changes with one request. */
   readonly steps: { readonly changes: readonly SetupChange[]; readonly adds?: Growth; run(): Promise<unknown> }[];
   readonly problems: string[];

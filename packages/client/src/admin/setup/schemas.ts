@@ -27,7 +27,10 @@ export async function planSchemas(planning: Planning, topics: readonly TopicSetu
     unchanged.delete(subject);
     if (found.problems.length === 0) pending.set(subject, [...earlier, schema]);
     problems.push(...found.problems);
-    planning.denied.push(...found.denied);
+    for (const each of planning.willApply ? found.subjects : []) {
+      const denial = await registry.findDenial(each, call.signal);
+      if (denial !== null) planning.denied.push(denial);
+    }
     const text = `Register ${found.isFirst ? "the first" : "a new"} version of subject "${subject}"`;
     const movesKeys = part === "key" && !found.isFirst && schema.idLocation !== "header";
     const risk = movesKeys ? `A schema's id is part of each key's bytes, so keys of topic ${topic} move to other partitions.` : null;
