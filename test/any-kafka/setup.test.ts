@@ -25,3 +25,7 @@ test("a set-up is applied once, also by several programs at a time, and agrees w
   expect(topics).toMatchObject([{ partitions: 3, configs: { "retention.ms": "2d" } }]);
   expect((await admin.planSetup({ ...exported, partial: true, topics })).changes).toEqual([]);
 });
+
+test("the default that Kafka 4 stores by itself is no difference", async () => {
+  expect((await admin.planSetup({ defaults: {} })).skipped.join()).not.toContain("min.insync.replicas");
+});

@@ -40,10 +40,12 @@ export async function describeDefaults(admin: Admin, call: CallOptions): Promise
 
 export async function planDefaults(planning: Planning, { defaults, partial }: Setup, topics: readonly TopicSetup[]): Promise<void> {
   if (defaults === undefined) return;
-  const { admin, call, problems, skipped, steps } = planning;
+  const { admin, cluster, call, problems, skipped, steps } = planning;
   const { stored, chosen, configured, broker } = await describeDefaults(admin, call);
+  // Kafka 4 stores this default by itself, and does not let anybody remove it.
+  const isBuiltIn = (name: string): boolean => !cluster.isOttla && name === "min.insync.replicas";
   for (const [name, value] of partial ? [] : chosen)
-    if (!Object.hasOwn(defaults, name))
+    if (!Object.hasOwn(defaults, name) && !isBuiltIn(name))
       skipped.push(`The default ${name}=${describeSetting(name, value)} is not in the set-up. Add it, or remove it with the value null`);
   // Ottla also stores a default under the name of its topic setting, but never describes it so. The difference would remain forever.
   for (const name of Object.keys(defaults)) {
