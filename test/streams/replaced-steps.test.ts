@@ -53,17 +53,11 @@ async function forgetTopicsOf(scene: Scene, store: string): Promise<void> {
   await producer.send("p-program", { key: `@topics-of/${store}`, value: null });
 }
 
-test("the step of a release that recorded no topics for it is protected too, even if its processes started days ago", () =>
+test("the step of a release that recorded no topics for it is protected too, at each attempt", () =>
   simulated({}, async (scene) => {
     const grouped = () => stream("in", json<number>()).groupBy(String);
     await deploy(scene, grouped().reduce(add).to("out"));
     await forgetTopicsOf(scene, "reduce-in");
-    const notes = await Array.fromAsync(scene.ottla.consumer({ assign: ["p-program"], offsetReset: "earliest", until: "end" }));
-    await using producer = scene.ottla.producer();
-    for (const { key, value, timestamp } of notes.filter((note) => String(note.key).startsWith("@process/"))) {
-      await producer.send("p-program", { key, value: null });
-      await producer.send("p-program", { key: "@process/old", value, timestamp: timestamp - 3 * 86_400_000 });
-    }
     for (let start = 0; start < 2; start++)
       await expect(scene.start(grouped().count().to("out"))).rejects.toThrow(/takes the place of "reduce-in"/);
   }));

@@ -5,7 +5,7 @@ import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "../errors.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { checkMovedOffsets } from "./moved-offsets.ts";
-import { checkReplacedSteps, continuesOtherMethod, stepTopicEntries } from "./replaced-steps.ts";
+import { checkReplacedSteps, continuesOtherMethod, formerStepTopicEntries, stepTopicEntries } from "./replaced-steps.ts";
 import type { Note } from "./same-id.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
@@ -41,7 +41,7 @@ export interface CompatibilityOptions extends Pick<ProcessParts, "ottla" | "cloc
  * @throws OptionError that names the incompatibility; LostTopicError
  */
 export async function checkCompatibility(options: CompatibilityOptions, newIncarnation: () => string): Promise<string | null> {
-  const { ottla, clock, logger, plan, layout, id } = options;
+  const { ottla, clock, logger, plan, layout, id, notes } = options;
   const stores = plan.stages.flatMap((stage) => stage.stores);
   if (stores.length === 0) return null;
   const created = await createProgramTopic(ottla, id);
@@ -67,6 +67,10 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
     // The offsets outlast the deletion of all topics, and are then the only sign that the program has had state.
     if (!recorded.has(FORMAT_KEY) && metadata.some((each) => streamStateOf(each) !== null)) throw new LostTopicError(created.name, id);
   }
+  // The notes may be gone at the next attempt to start.
+  const fromNotes = formerStepTopicEntries(recorded, notes);
+  await record(fromNotes);
+  recorded = new Map([...recorded, ...fromNotes]);
   checkStores(stores, recorded, id);
   for (const [name, topicId] of layout.ownTopicIds)
     if (!isSameTopicId(name, recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId, topicId)) throw new LostTopicError(name, id);

@@ -29,7 +29,7 @@ type Recorded = ReadonlyMap<string, string>;
  * @throws OptionError
  */
 export async function checkReplacedSteps(
-  { ottla, plan, id, notes }: Pick<ProcessParts, "ottla" | "plan" | "id"> & { readonly notes: readonly Note[] },
+  { ottla, plan, id }: Pick<ProcessParts, "ottla" | "plan" | "id">,
   recorded: Recorded,
 ): Promise<void> {
   const changelogOf = (store: string): string => streamTopic(`${id}-${store}`, "changelog");
@@ -39,7 +39,7 @@ export async function checkReplacedSteps(
     const candidates = removed.filter(
       (name) =>
         windowsOf(recorded.get(name) ?? "") === windowsOf(describeContent(store)) &&
-        haveSamePlace(formerTopicsOf(name, recorded, notes), topics),
+        haveSamePlace(recorded.get(TOPICS_PREFIX + name), topics),
     );
     const used = await withRecords(ottla.admin(), candidates.map(changelogOf));
     const replaced = candidates.filter((name) => used.has(changelogOf(name)));
@@ -66,6 +66,16 @@ export function stepTopicEntries(plan: Plan, id: string): (readonly [key: string
   return Array.from(topicsOfStores(plan, id), ([{ name }, topics]) => [TOPICS_PREFIX + name, JSON.stringify(topics)]);
 }
 
+/** Releases before 0.3.0 recorded no topics for a store. The note of the last process that had the store tells them. */
+export function formerStepTopicEntries(recorded: Recorded, notes: readonly Note[]): (readonly [key: string, value: string])[] {
+  const latestFirst = notes.toSorted((a, b) => b.writtenMs - a.writtenMs);
+  return [...recorded.keys()].flatMap((store) => {
+    if (recorded.has(TOPICS_PREFIX + store) || WITHOUT_RESULTS.test(recorded.get(store) ?? "")) return [];
+    const last = latestFirst.find(({ program }) => program.remembers.includes(store));
+    return last === undefined ? [] : [[TOPICS_PREFIX + store, JSON.stringify(topicsOf(store, last.program))] as const];
+  });
+}
+
 /**
  * Whether a step has only changed its method, and was given the default name of its former method, as in
  * `aggregate(…, { name: "reduce-orders" })`. The user then says that the stored values still fit.
@@ -75,18 +85,10 @@ export function continuesOtherMethod(store: StoreDefinition, former: string): bo
   return method !== undefined && store.name.startsWith(`${method}-`) && describeContent(store).replace(METHOD, method) === former;
 }
 
-/**
- * Releases before 0.3.0 recorded no topics for a store. The note of the last process that had the store then tells them. If no note has it,
- * the store was removed long ago, and has no topics.
- */
-function formerTopicsOf(store: string, recorded: Recorded, notes: readonly Note[]): StepTopics {
-  const entry = recorded.get(TOPICS_PREFIX + store);
-  if (entry !== undefined) return JSON.parse(entry) as StepTopics;
-  const last = notes.toSorted((a, b) => b.writtenMs - a.writtenMs).find(({ program }) => program.remembers.includes(store));
-  return last === undefined ? { reads: [], writes: [] } : topicsOf(store, last.program);
-}
-
-function haveSamePlace(former: StepTopics, { reads, writes }: StepTopics): boolean {
+/** @param recorded missing if the store was removed long before the program ran on a release that records its topics */
+function haveSamePlace(recorded: string | undefined, { reads, writes }: StepTopics): boolean {
+  if (recorded === undefined) return false;
+  const former = JSON.parse(recorded) as StepTopics;
   // Results that go to no topic are there to be queried.
   if (writes.length === 0 && former.writes.length === 0) return reads.some((name) => former.reads.includes(name));
   return writes.some((name) => former.writes.includes(name));

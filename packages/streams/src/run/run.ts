@@ -15,7 +15,7 @@ import { prepareTopics } from "../topics/layout.ts";
 import { waitForMarkers } from "./markers.ts";
 import { warnUser, warnOfLoops, warnOfTombstones } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "../run-options.ts";
-import { checkSameId, removeOldNotes, markProgramEnded } from "./same-id.ts";
+import { checkSameId, markProgramEnded } from "./same-id.ts";
 import { TopicCodecs } from "../program/topic-codecs.ts";
 
 /** Runs a program. Processes with the same id share its partitions; the promise resolves once this process has its share.
@@ -53,12 +53,9 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     state = await openState(host, options, (text) => warnUser(logger, id, {}, text));
     // Throws if a different program runs under this id.
     const name = settings.instanceId ?? state.name;
-    const starting = { ottla, clock: host.clock, logger, plan, id, name, sessionTimeoutMs, signal: options.signal };
-    const notes = await checkSameId(starting);
+    const notes = await checkSameId({ ottla, clock: host.clock, logger, plan, id, name, sessionTimeoutMs, signal: options.signal });
     // Throws if the program does not fit the state that its earlier runs have left.
-    const incarnation = await checkCompatibility({ ...starting, layout, notes }, () => newProcessName(host));
-    // The notes of the former version must outlast a start that is rejected, because the next attempt needs them too.
-    await removeOldNotes(starting, notes);
+    const incarnation = await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger, notes }, () => newProcessName(host));
     if (incarnation !== null) await state.keepOnlyFor(incarnation);
     const read = new Set([...layout.externalTopicIds.keys(), ...Array.from(plan.globalTables, ({ topic }) => topic.name)]);
     if (layout.traits.confirmsCommitBeforeMarkers) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read

@@ -3,7 +3,7 @@ import { memoryHost, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
 import { stream } from "../dsl/stream.ts";
-import { checkSameId, removeOldNotes } from "./same-id.ts";
+import { checkSameId } from "./same-id.ts";
 
 test("stale process announcements are kept if the group cannot be described, and failing to delete them does not stop the start", async () => {
   const { clock } = memoryHost();
@@ -30,8 +30,8 @@ test("stale process announcements are kept if the group cannot be described, and
     neverAutoCreate: () => {},
   } as unknown as Ottla;
   const plan = planOf(stream("numbers", json<number>()).to("doubled"));
-  const options = { ottla, clock, logger: silentLogger, plan, id: "p", name: "new", sessionTimeoutMs: null, signal: undefined };
-  const check = async (): Promise<void> => removeOldNotes(options, await checkSameId(options));
+  const check = (): Promise<unknown> =>
+    checkSameId({ ottla, clock, logger: silentLogger, plan, id: "p", name: "new", sessionTimeoutMs: null, signal: undefined });
   await check();
   expect(removed).toEqual([]);
   members = () => Promise.resolve([]);

@@ -52,13 +52,14 @@ export interface Note {
 /**
  * Makes sure that no different program runs under the same id, because each would get only a part of the records. Each process writes a
  * {@link Note} at startup and reads the notes of the other processes.
- * @returns the notes of the other processes, including those that have ended
+ * @returns all earlier notes, including those that it has just deleted or replaced
  * @throws OptionError
  */
 export async function checkSameId(options: SameIdOptions): Promise<readonly Note[]> {
-  const { id, name, logger, plan } = options;
+  const { id, name, logger, plan, clock } = options;
   const own = programNamesOf(plan);
-  const notes = await exchangeNotes(options, own);
+  const earlier = await exchangeNotes(options, own);
+  const notes = earlier.filter((note) => note.name !== name);
   // "no" means a different program: it reads a topic that this one reads, but shares no output topic and no store. It must end before this
   // one starts.
   const conflicting = notes.filter(({ program }) => areSameProgram(own, program) === "no");
@@ -75,7 +76,11 @@ export async function checkSameId(options: SameIdOptions): Promise<readonly Note
       `a running program with the same id ${actionOf(other.program)}, but this one ${actionOf(own)}. If these are not two versions of one program, give each an id of its own`,
     );
   startedHere.set(name, true);
-  return notes;
+  await removeOldNotes(
+    options,
+    notes.filter(({ writtenMs }) => writtenMs < clock.wallMs() - NOTE_RETENTION_MS),
+  );
+  return earlier;
 }
 
 /** Waits until other programs have ended.
@@ -145,7 +150,7 @@ async function namesInGroup({ ottla, id }: SameIdOptions): Promise<ReadonlySet<s
 }
 
 /** Writes the note of this process.
- * @returns the notes that other processes have written earlier */
+ * @returns the notes that were written earlier, also under this process's name */
 async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: ProgramNames): Promise<readonly Note[]> {
   const notes = programTopic<WrittenNote>(id);
   try {
@@ -161,7 +166,6 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
       if (value === null) found.delete(key);
       else found.set(key, { name: key.slice(PROCESS_PREFIX.length), program: value, writtenMs });
     }
-    found.delete(PROCESS_PREFIX + name);
     return [...found.values()];
   } catch (error) {
     // The check is best effort: the program starts even if it is not authorized to write notes, or the write fails.
@@ -170,14 +174,13 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
   }
 }
 
-/** Deletes the old notes whose processes are not in the group. If that fails, the next process to start tries again. */
-export async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
-  const { ottla, clock, id } = options;
-  const old = notes.filter(({ writtenMs }) => writtenMs < clock.wallMs() - NOTE_RETENTION_MS);
-  if (old.length === 0) return;
+/** Deletes those of the notes whose processes are not in the group. If that fails, the next process to start tries again. */
+async function removeOldNotes(options: SameIdOptions, notes: readonly Note[]): Promise<void> {
+  if (notes.length === 0) return;
+  const { ottla, id } = options;
   const members = await namesInGroup(options);
   if (members === null) return;
-  const ended = old.filter(({ name }) => !members.has(name));
+  const ended = notes.filter(({ name }) => !members.has(name));
   try {
     await using producer = ottla.producer();
     await producer.sendAll(
