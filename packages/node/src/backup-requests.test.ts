@@ -9,7 +9,7 @@ const ROUNDS = 3;
 const INTERVAL_MS = 5000;
 const NODE_IDS = [1, 2, 3];
 
-test("quiet partitions cost one upload for each broker and interval, and an idle cluster sends no requests", { tags: "slow" }, async () => {
+test("quiet partitions cost one upload for each broker and interval, and an idle cluster only one read", { tags: "slow" }, async () => {
   const hosts = machines();
   const [host] = hosts;
   const { clock } = host;
@@ -43,6 +43,7 @@ test("quiet partitions cost one upload for each broker and interval, and an idle
   }
   await clock.advance(3 * INTERVAL_MS);
   // A pack from each broker and the point, before which the controller lists the claims and the later points. Each broker checks the claim once.
-  expect(requests).toEqual({ put: 4 * ROUNDS, list: 2 * ROUNDS + 3, get: 0, remove: 0 });
+  // In each idle interval, the controller reads a byte of the newest point, to notice if the backup is gone.
+  expect(requests).toEqual({ put: 4 * ROUNDS, list: 2 * ROUNDS + 3, get: 3, remove: 0 });
   await clock.run(Promise.all(nodes.map((node) => node.close())));
 });
