@@ -24,7 +24,7 @@ import { canRecord, makeWritable } from "./topics/make-writable.ts";
 
 const POLL_MS = 250;
 export const QUIET_MIN_MS = 5_000;
-/** Producers that have moved cannot write during the wait, and most of them give up after two minutes. */
+/** Producers that already use the target cluster cannot write until the finish ends, and most of them give up after two minutes. */
 const QUIET_MAX_MS = PAUSES_UNTIL_STOPPED * SHORT_PAUSE_MS;
 
 export interface FinishOptions {

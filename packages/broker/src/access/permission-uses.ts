@@ -2,7 +2,7 @@ import type { Clock } from "@ottla/host";
 import type { AccessOperation, ResourceType } from "@ottla/protocol";
 import type { RequestingClient } from "./access.ts";
 
-/** Limit on the clients and their uses together. The clients that have been idle longest are forgotten first. */
+/** Limit on the number of remembered clients plus their remembered uses. The clients that have been idle longest are forgotten first. */
 const ENTRIES_MAX = 20_000;
 /** Limit for one client and permission, so that a client that lists all topics does not push out the others. */
 const RESOURCES_MAX = 1_000;

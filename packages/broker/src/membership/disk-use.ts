@@ -5,7 +5,7 @@ import { pb, uuidToBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
 
 const REPORT_EVERY_MS = 5000;
-/** While a balance runs or the disk is running out, the controllers wait for the reports to start moves. */
+/** While a balance runs or the disk is nearly full, the controllers need a recent report of its free space before they move a replica. */
 const URGENT_REPORT_EVERY_MS = 1000;
 const MAX_LISTED_LOGS = 100;
 
@@ -15,7 +15,9 @@ interface DiskUseSources {
   readonly partitions: Partitions;
 }
 
-/** Returns the function that gives a heartbeat its report. The controllers decide by it where replicas fit. */
+/**
+ * Returns a function that supplies the disk usage for a heartbeat. The controllers use it to decide which broker has room for a replica.
+ */
 export function diskUseReporter(clock: Clock, { image, directory, partitions }: DiskUseSources): () => pb.DiskUse | undefined {
   let reportedMs = -Infinity;
   let report: pb.DiskUse | undefined;

@@ -177,7 +177,7 @@ async function save(path: string, plan: readonly PlannedOffset[], { terminal }: 
   terminal.error(`Wrote ${plan.length} offsets to ${path}\n`);
 }
 
-/** A file has one offset for each partition, which cannot say that later jobs are finished. */
+/** An exported CSV file has one offset for each partition, so it cannot record that jobs after that offset are finished. */
 async function warnOfUnsavedJobs(admin: Admin, group: string, plan: readonly PlannedOffset[], context: CommandContext): Promise<void> {
   const saved = plan.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
   const restored = await admin.planGroupReset(group, saved, "given", { force: true, signal: context.signal });

@@ -38,7 +38,7 @@ export function sendBackCommand(context: CommandContext): Command {
       });
       if (sent.some(({ group }) => group !== null))
         terminal.error("A group reads them once it runs with a dead-letter topic, on Ottla's client 0.3.0 or later\n");
-      // A group that may not see the topic of its copies cannot tell that they exist, and so cannot warn.
+      // A consumer that may not describe the topic of its sent-back dead letters cannot warn that they wait, so the operator is told here.
       for (const { group, topic: original } of isOttla ? [] : sent)
         if (group !== null)
           terminal.error(`If this cluster has ACLs, the user of group ${group} needs Read on topic ${sentBackTopic(group, original)}\n`);

@@ -86,7 +86,7 @@ function consequencesOf({ risk, cutOff = [] }: SetupChange): string[] {
 }
 
 async function noteLeftOut(admin: Admin, setup: Setup, file: string, options: SetupOptions, { terminal }: CommandContext): Promise<void> {
-  // The registry's address may be a guess, which only a file with schemas has proven.
+  // The registry's address may have been guessed. It is known to be right only if the file has schemas, which were compared there.
   const hasSchemas = setup.topics?.some((topic) => typeof topic !== "string" && [topic.key, topic.value].flat().some(isSchema));
   try {
     const lines = leftOutLines(setup, await admin.describeSetup({ ...options, registry: hasSchemas ? options.registry : null }));

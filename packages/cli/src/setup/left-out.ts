@@ -21,7 +21,7 @@ export function leftOutLines(file: Setup, present: Setup): string[] {
     settings: [...named].flatMap(([topic, settings]) => without(existing.get(topic) ?? [], settings).map((name) => `${name} of ${topic}`)),
     schemas: subjectsOf(present).filter((subject) => named.has(subject.replace(/-(?:key|value)$/, "")) && !namedSubjects.has(subject)),
     "groups with settings": keysBeyond(present.groups, file.groups),
-    // A worker may have set these, so they are no difference.
+    // A worker may have set these settings by itself, so they do not count as a difference from the file.
     "settings of groups": Object.entries(file.groups ?? {}).flatMap(([group, own]) =>
       without(Object.keys(present.groups?.[group] ?? {}), Object.keys(own)).map((name) => `${name} of ${group}`),
     ),

@@ -71,7 +71,7 @@ export class SentBackTopics {
     }
   }
 
-  /** A fetch that is denied would stop the reader, although it can read all the topics that its program names. */
+  /** Checks the permission in advance, because a denied fetch would stop a consumer that may read all the topics that it names. */
   async #mayRead(topic: string, signal: AbortSignal): Promise<boolean> {
     // On Ottla, whoever may read the original topic may read this one.
     if (this.#cluster.isOttla || (await this.#cluster.protocol({ signal })) === "grpc") return true;

@@ -11,7 +11,7 @@ import { missingPartitionError, unusableTopicError } from "./unsent-errors.ts";
 import type { ProducerSettings } from "./settings.ts";
 import { TopicQueue } from "./topic-queue.ts";
 
-/** What decides to which partition a key goes. */
+/** The facts about a topic that decide to which partition a key goes. */
 export interface TopicLayout {
   readonly id: Uuid;
   readonly partitionCount: number;

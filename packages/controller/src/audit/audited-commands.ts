@@ -50,7 +50,7 @@ function describeRequest({ case: item, value }: Command): AuditedChange {
  */
 function isReset({ entry: { state }, member, requester, allowEmptyGroup: isKafkaProtocol }: Context, command: Command): boolean {
   if (command.case === "commitOffsets") return command.value.reset !== undefined;
-  // Over gRPC, a reset says that it is one.
+  // Over gRPC, a reset is a command with the field `reset`, so nothing has to be inferred.
   if (command.case !== "commitTopicOffsets" || command.value.transaction || !isKafkaProtocol) return false;
   const { group, topics } = command.value;
   const known = state.groups.get(group);

@@ -125,7 +125,7 @@ export class Upkeep {
   #probe({ point, pointMs }: pb.BackupRecord): void {
     const { store, claim, signal } = this.#options;
     const lookNow = (): void => void (this.#watchDueMs = 0);
-    // Only a listing clears what an earlier listing has found.
+    // A problem that a listing of the store has found can only be cleared by another listing.
     if (this.#watchFailure !== null || claim.lacksNewestPoint) return lookNow();
     const key = pointKey({ barrier: point, timeMs: pointMs });
     this.#watch.start(async () => void (await store.get(key, { position: 0, length: 1 }, signal)), lookNow);

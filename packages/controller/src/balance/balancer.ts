@@ -92,7 +92,8 @@ export class Balancer {
       if (draining && partitions.onBroker(nodeId).size > 0) return `broker ${nodeId} is being drained`;
     for (const { nodeId, demotion } of brokers.notDraining()) {
       if (!brokers.isActive(nodeId)) return `broker ${nodeId} is down: start it, or drain it if it is gone`;
-      // A full disk also makes its broker a last resort, but is no reason to wait: the balance may free it.
+      // A broker with a full disk also counts as a last resort for leadership. The balance does not wait for it, because it may free that
+      // disk.
       if (demotion || (this.#environment.lastResortLeaders.has(nodeId) && !isRunningOut(this.#disks.get(nodeId))))
         return `broker ${nodeId} is sick or was short of space`;
       if (!isSettled(nodeId)) return `broker ${nodeId} has only just connected`;

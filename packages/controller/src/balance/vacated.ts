@@ -5,7 +5,7 @@ import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 
-/** The record from which to start or cancel the move that takes the partition off the broker. */
+/** Returns the partition's metadata record, noting that it has left this broker for lack of space. */
 export function withVacated(state: State, record: pb.PartitionRecord, nodeId: number): pb.PartitionRecord {
   if (metadataVersionOf(state) < LEVEL_WITH_RELIEF || record.vacated.includes(nodeId)) return record;
   return { ...record, vacated: [...record.vacated, nodeId] };

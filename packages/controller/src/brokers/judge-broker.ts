@@ -17,7 +17,7 @@ const SLOWER_BY = 4;
 /** A broker that writes this many times more than every other, and at least `BUSY_BYTES` in the window, may just be busy. */
 const BUSIER_BY = 2;
 const BUSY_BYTES = 16 << 20;
-/** Bursts of writes stall a sound disk too, so a smaller excess of writes already excuses stalls. */
+/** Bursts of writes make a healthy disk stall too. So a broker that writes this many times more than its peers is not blamed for stalls. */
 const BUSIER_IN_BURSTS_BY = 1.25;
 /** One broken connection does not show which of its ends is at fault. */
 const MIN_WITNESSES = 2;

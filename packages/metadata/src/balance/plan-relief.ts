@@ -31,7 +31,7 @@ export function planRelief(from: Site, inputs: ReliefInputs): PlannedMove[] {
     .filter(({ nodeId }) => inputs.isReady(nodeId) && space.canRelieve({ from: from.nodeId, to: nodeId }, 0))
     .map((site) => {
       const hosted = inputs.partitionsOn(site.nodeId);
-      // Whoever sets up a node may wipe it and start again, which is harmless until the node has the only copy of a partition.
+      // Somebody who is still setting up a new node may wipe its disk. So the only copy of a partition must not move there unasked.
       const takesOnlyCopies = !automatic || hosted.values().some((record) => replicationFactor(record) === 1);
       return { ...site, replicaCount: hosted.size, takesOnlyCopies };
     });

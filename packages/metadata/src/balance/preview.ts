@@ -5,7 +5,10 @@ import { type PlannedMove, planMoves } from "./plan-moves.ts";
 import { planRelief } from "./plan-relief.ts";
 import { sitesOf } from "./sites.ts";
 
-/** The moves that an operator's balance would start: first those that relieve disks. The generator pauses as that of `planMoves` does. */
+/**
+ * Plans the replica moves that `ottla cluster balance` would start, beginning with those off nearly full disks. It yields now and then, so
+ * that the caller can let other work run.
+ */
 export function* previewBalance(
   brokers: readonly pb.BrokerRecord[],
   topics: Iterable<Topic>,

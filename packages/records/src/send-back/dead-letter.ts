@@ -14,7 +14,7 @@ const writers = Object.keys(prefixes) as (keyof typeof prefixes)[];
 
 export type HeaderPair = readonly [name: string, value: string | Uint8Array | null];
 
-/** What a group failed to process. */
+/** The content of the record that a group failed to process. */
 export interface Original {
   readonly key: Uint8Array | string | null;
   readonly value: Uint8Array | string | null;
@@ -52,7 +52,8 @@ export function deadLetterOf(record: ReceivedRecord): DeadLetter | null {
   };
   const group = text("group") || null;
   const [offset, shown] = [number("offset"), number("partition")];
-  // A client names a copy that has failed again as its application saw it, and a broker names it as it is stored.
+  // If a sent-back copy fails again, a client's dead letter has the original topic and a negative partition. A broker's dead letter has the
+  // topic and partition in which the copy is stored.
   const isCopy = shown !== null && shown < 0;
   const partition = isCopy ? sentBackPartition(shown) : shown;
   const storedIn = isCopy && group !== null ? sentBackTopic(group, text("topic")) : text("topic");

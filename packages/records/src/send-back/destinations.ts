@@ -45,7 +45,7 @@ export class Destinations {
     return found;
   }
 
-  /** Spares the dead letters with the same destination an attempt. */
+  /** Remembers that the destination of this dead letter rejects all writes, so that later ones for it are not tried. */
   block(letter: DeadLetter, obstacle: Obstacle): void {
     this.#found.set(keyOf(letter), obstacle);
   }
@@ -113,7 +113,7 @@ function keyOf({ topic, group, writer }: DeadLetter): string {
   return JSON.stringify([topic, group, writer]);
 }
 
-/** @throws the error, unless the cluster would give the same answer again */
+/** Turns a permanent error of the cluster into the reason why dead letters stay behind, and throws any other error. */
 function obstacleOf(error: unknown): Obstacle {
   if (error instanceof ProtocolError && !error.retriable) return { reason: error.message };
   throw error;

@@ -24,7 +24,7 @@ const RECORDS_PER_TRANSACTION = 500;
 const BYTES_PER_TRANSACTION = 1024 * 1024;
 /** A transaction holds its records in memory, and the originals of small dead letters can be large. */
 const ORIGINALS_PER_TRANSACTION = 20;
-/** How many reasons are told apart, and how many dead letters are named for each. */
+/** The result lists at most this many reasons why dead letters were not sent, and at most this many dead letters for each. */
 const MAX_NAMED = 20;
 
 /** The errors with which a topic rejects a single record, and those with which it rejects all. */
@@ -88,7 +88,7 @@ function parsePlaces(texts: readonly string[]): Places {
 interface Unsent {
   readonly record: ReceivedRecord;
   readonly letter: DeadLetter | null;
-  /** The offsets that are done once it is sent: its own, and those of transaction markers before it. */
+  /** The offsets of the dead-letter topic to remember as sent with this record: its own, and those of transaction markers before it. */
   readonly range: OffsetRange;
 }
 

@@ -216,7 +216,7 @@ test("a field that is left out gets its default", () => {
   });
 });
 
-test("a misspelled optional field is rejected, or on request warned of once", () => {
+test("a misspelled optional field is rejected by default, and causes one warning if the program asks for that instead", () => {
   const warnings = collectWarnings();
   const schema = record({ id: "int", note: ["null", "string"] });
   const value = { id: 1, ntoe: "hello", unset: undefined };

@@ -28,7 +28,10 @@ export interface InputOrders {
   readonly orders: ReadonlyMap<string, InputOrder>;
   /** The repartition topics whose records are processed in time order instead of offset order; see `WriterQueues`. */
   readonly sortedTopics: ReadonlySet<string>;
-  /** A join whose records would wait for themselves. The orders are of no use until it has got its {@link Step.queue}. */
+  /**
+   * A join whose records would wait for their own results. If there is one, the caller must insert its {@link Step.queue} and compute the
+   * orders again.
+   */
   readonly blockedJoin: Step | null;
 }
 
@@ -63,11 +66,12 @@ export function inputOrders(
     upstream: namesOf(sourcesBehind(others)),
     waits,
   });
-  // Every step that reads a topic must ask for that.
+  // A topic is read first only if every step that reads it asks for that.
   const asksToBeFirst = (source: Step): boolean => (readers.get(nameOf(source)) ?? []).every(({ isReadFirst }) => isReadFirst);
   const lookups = [...steps.flatMap(lookupsOf), ...stages.flatMap((stage) => copyLookupsOf([...stage.values()].flat(), asksToBeFirst))];
 
-  // If a table's records return to its stage, as in a foreign-key join, their first pass is ahead of the stream. The rest must be too.
+  // In a foreign-key join, a table's records pass through its stage several times. The first pass comes before the stream's records, so the
+  // later passes must too.
   const returns = ({ sources }: Lookup): boolean => namesOf(sourcesBehind(sources)).some((topic) => namesOf(sources).includes(topic));
   const isOfTables = (source: Step): boolean =>
     [...stepsBefore([source])].every((step) => step.time === "unused" && (step.reads?.isInternal !== false || asksToBeFirst(step)));
@@ -124,7 +128,7 @@ export function inputOrders(
   };
 }
 
-/** Whether the topics for which a rule waits cannot be processed to their end before the rule's own topic is. */
+/** Whether a wait would deadlock: the topics that it waits for cannot be read to their end until the waiting topic is. */
 function waitsForItself({ topic, upstream }: Rule, rules: readonly Rule[]): boolean {
   return reachedFrom(upstream, rules, (rule) => [...rule.others, ...rule.upstream]).has(topic);
 }

@@ -67,7 +67,7 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
     // The offsets outlast the deletion of all topics, and are then the only sign that the program has had state.
     if (!recorded.has(FORMAT_KEY) && metadata.some((each) => streamStateOf(each) !== null)) throw new LostTopicError(created.name, id);
   }
-  // The notes may be gone at the next attempt to start.
+  // This is recorded now, because the notes in which earlier processes listed their steps may be gone at the next start.
   const fromNotes = formerStepTopicEntries(recorded, notes);
   await record(fromNotes);
   recorded = new Map([...recorded, ...fromNotes]);

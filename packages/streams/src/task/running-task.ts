@@ -28,7 +28,7 @@ export class RunningTask {
   constructor(task: Task, inputs: readonly TaskInput[]) {
     this.task = task;
     this.inputs = inputs;
-    // Among equals the first head wins, so a table comes before the records that look up its values.
+    // Of records with the same time, that of the first input is processed first. So tables are sorted before the inputs that look them up.
     this.#heads = inputs
       .map((input) => new Head(task, input))
       .sort((one, other) => one.order.tableTopics.length - other.order.tableTopics.length);

@@ -2,7 +2,7 @@ import type { ConsumerRecord } from "@ottla/client";
 import { isImpossibleTime } from "../state/step-time.ts";
 import { carriedSourceTime, carriedWriter } from "./source-times.ts";
 
-/** All queues of a partition together hold about this many bytes, and each one at least the second amount. */
+/** The queues of one partition share the first of these limits in bytes, and each queue may hold at least the second. */
 const [MAX_BYTES, MIN_QUEUE_BYTES] = [8 << 20, 128 << 10];
 /** What a record takes in memory besides its key, value and headers. */
 const RECORD_BYTES = 400;

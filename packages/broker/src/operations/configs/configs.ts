@@ -13,7 +13,7 @@ import { relay } from "../relay.ts";
 export const RESOURCES_PER_TURN = 100;
 
 /** Describes the settings of topics, groups or brokers. Each resource gets its own result or error.
- * A group without a name stands for the own settings of all groups that an administrator has configured. */
+ * An empty group name asks for the settings that an administrator has set on any group. */
 export async function describeConfigs(
   components: Components<"access" | "clock" | "config" | "image" | "loaded" | "logLevel" | "nodeId">,
   context: RequestContext,

@@ -58,7 +58,7 @@ export async function metadata(
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
   // An unknown topic may have been created through another broker just now, so this broker first applies everything that the controllers
   // have committed. `current` tells the client that this has succeeded, so that a topic which is still unknown really does not exist.
-  // Consumers ask for the topics of sent-back dead letters every few seconds, and need no such proof.
+  // The topics of sent-back dead letters are exempt: consumers ask for them every few seconds, and can wait for the next answer.
   const current =
     missing.some((name) => unknown(name) && !name.startsWith(SENT_BACK_PREFIX)) && (await components.controllerLink.waitUntilCaughtUp());
   // The leaders are read as late as possible. A response that waited behind a fetch could otherwise overwrite, in a client without leader

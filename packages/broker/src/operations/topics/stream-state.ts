@@ -23,7 +23,8 @@ export async function streamStateError(
       const { offsets } = await relay(components, context, "fetchOffsets", { group, partitions: [], forLag: undefined });
       const ofTopic = offsets.filter(({ topicId }) => uuidFromBytes(topicId) === topic.id);
       if (ofTopic.every(({ metadata }) => streamStateOf(metadata, "partition") === null)) return [];
-      // The offsets may be those of an earlier version. Only running members tell that, and none of their topics is known until they join.
+      // The offsets may be left from an earlier version of the application, which read this topic. Only the subscriptions of running
+      // members can show that it no longer does.
       const [described] = (await relay(components, context, "describeGroups", { groups: [group] })).groups;
       const read = (described?.members ?? []).map((member) => describeMember(components, member, described?.group?.protocol ?? "").topics);
       return read.length > 0 && read.every((topics) => topics.length > 0 && !topics.includes(topic.name)) ? [] : [group];

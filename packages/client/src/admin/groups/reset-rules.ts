@@ -65,7 +65,8 @@ export class Reset {
     if (before === undefined ? this.#hasDatabase : isInDatabase(before)) return DATABASE_RESET_MARK;
     if (before === undefined) return "";
     const state = streamStateOf(before.metadata);
-    // Force is also how an operator says that the state of a stream application is given up. The controllers refuse that without metadata.
+    // With force, an operator gives up the state of a stream application, so its mark is dropped. The metadata must not be empty, because
+    // the controllers would take the commit for an unforced reset by one of Kafka's tools, and refuse it.
     return this.#force && state !== null ? "forced-reset" : withStreamState("", state);
   }
 }

@@ -92,7 +92,8 @@ export function planJobs(
     Array.from(moves, ([label, move]) => {
       const mode = modeOf(move);
       const counts = countJobs(move, mode);
-      // A reset to a time or to the beginning asks for all jobs since then. With a numeric target, users expect only the difference.
+      // Whoever resets to a time or to the beginning expects every job since then to run again. Whoever moves the offset back by 10 expects
+      // only 10 jobs to run again, so repeating more needs force.
       const expectedRepeats = isTime || to === "beginning" ? Infinity : Math.max(0, move.states.start - move.offset);
       const needsForce = counts.dropped > 0 || (move.planned?.needsForce ?? counts.repeated > expectedRepeats);
       const offset = mode === "rewind" ? Math.max(move.logStart, Math.min(move.offset, move.states.seenEnd)) : move.offset;

@@ -4,7 +4,7 @@ import type { SchemaSetup, SetupRegistry } from "../../topic/schema-setup.ts";
 import type { Acl, QuotaTarget } from "../access/api.ts";
 import type { CallOptions } from "../call-options.ts";
 
-/** What a cluster should have. `Admin.apply` and `useCluster` take it. What a missing field would cover stays as it is. */
+/** What a cluster should have. `Admin.apply` and `useCluster` take it. If a field is left out, that part of the cluster is not changed. */
 export interface Setup {
   /** The id of the cluster that this set-up is for. Another cluster is refused, except a test's. */
   readonly cluster?: string;

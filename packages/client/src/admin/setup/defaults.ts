@@ -10,7 +10,7 @@ import { TIERING } from "./topics.ts";
 import { describeSetting, describeSettingChanges, differentFrom, isSameValue, type PlainSetting, plainSettings } from "./values.ts";
 
 const ALL_BROKERS = { broker: "default" } as const;
-/** The defaults whose names are not those of their topic settings with a prefix. */
+/** The broker settings whose name is not simply the name of the matching topic setting with a prefix such as `log.`. */
 const RENAMED: ReadonlyMap<string, string> = new Map([
   ["segment.ms", "log.roll.ms"],
   ["max.message.bytes", "message.max.bytes"],
@@ -18,7 +18,7 @@ const RENAMED: ReadonlyMap<string, string> = new Map([
 ]);
 
 interface Defaults {
-  /** What the cluster's metadata has. */
+  /** The default settings for all brokers that are stored in the cluster's metadata, by name. */
   readonly stored: ReadonlyMap<string, string>;
   /** The stored settings, except those that only repeat a built-in default, as some do in every cluster. */
   readonly chosen: ReadonlyMap<string, string>;
@@ -75,7 +75,7 @@ async function findDeletions(
   const changed = keepingSettings.flatMap((name) => different.flatMap(([each, value]) => (each === `log.${name}` ? { name, value } : [])));
   const estimates = await admin.estimateDeletion([{ resource: ALL_BROKERS, set: Object.fromEntries(different) }], call);
   const byTopic = new Map(estimates.map((estimate) => [estimate.topic, estimate]));
-  // That estimate goes by the topics' present settings, which the set-up changes first.
+  // The estimate of deleted records uses the topics' present settings, although the set-up changes those before the defaults.
   const existing = new Set(changed.length === 0 ? [] : await admin.listTopics(call));
   for (const { name: topic, configs = {} } of topics.filter(({ name }) => existing.has(name))) {
     if (changed.every(({ name }) => (configs[name] ?? null) !== null)) byTopic.delete(topic);

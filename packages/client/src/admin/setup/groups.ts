@@ -7,10 +7,12 @@ import type { Setup } from "./api.ts";
 import { type Planning, validate } from "./planning.ts";
 import { describeSetting, describeSettingChanges, differentFrom, plainSettings } from "./values.ts";
 
-/** A share group's first worker adds these to the settings that the group has. */
+/** The first worker of a share group sets these settings by itself, if the group lacks them. */
 const SET_BY_WORKERS = new Set(["share.auto.offset.reset", "share.isolation.level", "share.order", "share.delivery.count.limit"]);
 
-/** Returns the own settings of each group that an administrator has configured; null if the cluster does not tell this user. */
+/**
+ * Returns, for each group, the settings that an administrator has set on it, without inherited ones; null if this user cannot list them.
+ */
 export async function describeGroups(cluster: Cluster, call: CallOptions): Promise<Map<string, Map<string, string>> | null> {
   const described = await describeConfiguredGroups(cluster, callLimits(call)).catch(nullIfRejected);
   if (described === null) return null;

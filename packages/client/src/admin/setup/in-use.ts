@@ -59,7 +59,9 @@ async function askBrokers({ cluster, call, warnings }: Planning, usesOf: string[
     .flatMap(({ permission, ...use }) => (permission ? { ...fromWire(permission), ...use } : []));
 }
 
-/** One line for each client, with the most recent first. Readers and writers also describe their topics, which says less about them. */
+/**
+ * One line for each client, with the most recent first. Reading or writing is named in preference to describing, which every client does.
+ */
 function linesOf(uses: readonly Use[]): string[] {
   const isDescribe = ({ operation }: Use): number => Number(operation === "describe");
   const sorted = uses.toSorted((one, other) => isDescribe(one) - isDescribe(other) || other.lastMs - one.lastMs);

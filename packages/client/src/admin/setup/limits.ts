@@ -5,7 +5,7 @@ import type { Planning } from "./planning.ts";
 
 const ITEMS = { partitions: "partitions", acls: "ACLs", quotas: "quotas", group_settings: "groups with settings" };
 
-/** What a step adds, by the name of the cluster's limit. A negative number frees room for later steps. */
+/** How many partitions, ACLs and so on a step adds, by the name of the cluster's limit on them. Negative if the step removes some. */
 export type Growth = Readonly<Partial<Record<keyof typeof ITEMS, number>>>;
 
 export async function checkLimits({ cluster, call, steps, problems }: Planning): Promise<void> {

@@ -61,7 +61,7 @@ function aclsOfWorker(name: string): Omit<Acl, "principal">[] {
   const group = parseResourceName(name);
   const prefixed = group.prefixed || name === WILDCARD;
   const topic = defaultDeadLetterTopic(name === WILDCARD ? "" : group.resource);
-  // A topic's name may end with a hash of the group's whole name, which a prefix does not have in common with its groups.
+  // The name of a dead-letter topic may end with a hash of its group's whole name. That hash is of no use in a prefix of group names.
   const resource = prefixed ? topic.replace(/--[\da-f]{16}$/, "") : topic;
   return [
     { operation: "read", resourceType: "group", ...group },

@@ -33,7 +33,7 @@ export class DeliveredRecord<V, K> implements ReceivedRecord<V, K> {
   }
 }
 
-/** A record of a topic of sent-back dead letters, as its group's application sees it. */
+/** Presents a dead letter that was sent back with the topic, timestamp and headers of its original, and with a negative partition. */
 export function asOriginal<V, K>(copy: ReceivedRecord<V, K>): DeliveredRecord<V, K> {
   const { topic, partition, offset, timestamp, key, value, headers, leaderEpoch } = copy;
   const last = headers.at(-1);
@@ -50,7 +50,7 @@ export function asOriginal<V, K>(copy: ReceivedRecord<V, K>): DeliveredRecord<V,
   });
 }
 
-/** An application that passed the header {@link ONLY_FOR} on would hide its new record from all other groups. */
+/** Removes the header {@link ONLY_FOR}. An application that copied it to a new record would hide that record from all other groups. */
 export function withoutAddress(headers: readonly Header[]): readonly Header[] {
   return headers.some(({ key }) => key === ONLY_FOR) ? headers.filter(({ key }) => key !== ONLY_FOR) : headers;
 }

@@ -93,7 +93,7 @@ export class Handover {
    * @returns the topics that have them now */
   async readSentBack(originals: () => readonly string[]): Promise<string[]> {
     await this.#sentBack.start(originals, () => void (this.#assigned !== null && this.reconcile(this.#assigned)));
-    // A short job must hold their partitions before it ends, or it would not renew its offsets there.
+    // A consumer with `until: "end"` could otherwise finish before it holds these partitions, and would not renew their offsets.
     if (this.#sentBack.topics.length > 0) await this.#lastReconciliation;
     return this.#sentBack.topics.map(({ name }) => name);
   }
@@ -166,7 +166,7 @@ export class Handover {
    * @returns whether the consumer holds its target
    */
   async #step(signal: AbortSignal): Promise<boolean> {
-    // The last step may have fetched the metadata by which a topic's sent-back partitions are found.
+    // The target is computed anew in each step, because a topic's sent-back partitions are known only once its metadata was fetched.
     this.#setTarget();
     const { toGiveUp } = this.#held;
     if (toGiveUp.length > 0) {

@@ -130,7 +130,7 @@ export class Partition {
     this.label = `${this.shown.topic}-${this.shown.partition}`;
   }
 
-  /** Whether the application means this partition. */
+  /** Whether this is the partition that the application calls by that topic and number; see {@link shown}. */
   isShownAs({ topic, partition }: TopicPartition): boolean {
     return this.shown.topic === topic && this.shown.partition === partition;
   }

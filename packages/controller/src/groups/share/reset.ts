@@ -12,7 +12,7 @@ import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 
-/** Below this level, a reset may pass through a node that ignores its mode. */
+/** Below this metadata.version, a reset may be relayed by an older node that drops its `mode` (rewind, skip or restart). */
 export const LEVEL_WITH_RESET_MODES = 18;
 
 const { SHARE_RESET_INFERRED, SHARE_RESET_REWIND, SHARE_RESET_SKIP, SHARE_RESET_RESTART } = pb.ShareResetMode;

@@ -7406,7 +7406,8 @@ export interface DescribeAclsAnswer {
   superUsers: string[];
   acls: Acl[];
   uses: PermissionUse[];
-  /** False if the broker has forgotten uses since its start, or the caller may not describe the resources of some. */
+  /** False if `uses` is incomplete: the broker has dropped old entries to save memory, or has left out resources that the caller may not
+   * describe. */
   hasAllUses: boolean;
 }
 export const DescribeAclsAnswer: MessageType<DescribeAclsAnswer> = messageType<DescribeAclsAnswer>({
@@ -7445,7 +7446,7 @@ export const DescribeAclsAnswer: MessageType<DescribeAclsAnswer> = messageType<D
 });
 
 export interface PermissionUse {
-  /** With the client's principal and host, and the one operation and resource that it has used. */
+  /** The use, written as an ACL: the client's principal and host, and the operation and resource of its request. */
   permission: Acl | undefined;
   clientId: string;
   lastMs: number;

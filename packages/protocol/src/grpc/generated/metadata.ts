@@ -607,7 +607,7 @@ export interface BrokerRecord {
   demotion: Demotion | undefined;
   /** How its last demotion ended, so that a relapse gets a longer probation. */
   recovery: Recovery | undefined;
-  /** Since metadata.version 18. A new incarnation does not have it. */
+  /** Since metadata.version 18. It is cleared when the broker registers again after a restart. */
   reliefCancelled?: ReliefCancelled | undefined;
 }
 export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>({
