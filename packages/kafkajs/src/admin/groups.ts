@@ -1,6 +1,5 @@
 import type { TopicPartitionOffset } from "@ottla/client";
-import { withoutOnlyForMark } from "@ottla/protocol";
-import { kafka } from "@ottla/protocol";
+import { kafka, withoutOnlyForMark } from "@ottla/protocol";
 import type { FetchOffsetsPartition } from "../api/admin.ts";
 import { KafkaJSDeleteGroupsError } from "../api/admin-errors.ts";
 import { KafkaJSNonRetriableError } from "../api/errors.ts";

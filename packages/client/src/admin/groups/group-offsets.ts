@@ -1,6 +1,5 @@
-import { ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { ProtocolError, uuidFromBytes, uuidToText, withoutOnlyForMark } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { withoutOnlyForMark } from "@ottla/protocol";
 import type { TopicPartition } from "../../records.ts";
 import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";

@@ -1,5 +1,5 @@
 import { deadline, explainTimeout } from "@ottla/runtime";
-import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
+import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid, withoutOnlyForMark } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { withRestoreCheck } from "../../connection/restore-check.ts";
 import { AdminError, GroupError, type Failure } from "../../errors.ts";
@@ -7,7 +7,6 @@ import type { OffsetsToCommit, OffsetTransaction } from "../../producer/transact
 import { detailsOf } from "../../response-error.ts";
 import type { LateCommits } from "../group/classic/late-commits.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
-import { withoutOnlyForMark } from "@ottla/protocol";
 import type { Partition } from "../partitions/partition.ts";
 
 export interface OffsetToSend {
