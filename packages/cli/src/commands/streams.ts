@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Admin, Ottla } from "@ottla/client";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { findStreamApplication, type StreamApplication } from "../groups/stream-application.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -43,7 +43,6 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
     .option("--execute", "delete without asking", false)
     .option("--dry-run", "only show what would be deleted", false)
     .addHelpText("after", help);
-  if (action === "reset") command.addOption(new Option("--force").hideHelp());
   return command.action(async (id: string, options: Options) => {
     const cluster = clusterOptions(options, context);
     if (options.execute && options.dryRun) throw new UsageError("--execute and --dry-run exclude each other; give one");
